@@ -29,7 +29,7 @@ def test_a_program_that_takes_too_long_gets_sigterm(tmp_path: Path) -> None:
     assert told.read_text() == "-9"
 
 
-def test_output_and_errors_are_those_of_the_program() -> None:
+def test_output_and_errors_come_from_the_program() -> None:
     words = [sys.executable, "-c", "import sys; print('out'); sys.exit('bad')"]
     done = run(words, timeout_seconds=60.0)
     assert (done.returncode, done.stdout, done.stderr) == (1, "out\n", "bad\n")

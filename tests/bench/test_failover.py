@@ -73,7 +73,7 @@ async def test_no_failure_begins_after_its_time_but_the_first() -> None:
     assert len((await _watch(Witness(node), node, seconds=-1.0)).out) == 1
 
 
-async def test_a_failure_that_nobody_sees_is_not_repeated_and_has_no_return() -> None:
+async def test_an_undetected_failure_is_not_repeated_and_has_no_recovery() -> None:
     node = Node()
     assert await _watch(Witness(node, sees=False), node) == Seen([None], [])
     assert node.up

@@ -75,7 +75,7 @@ def test_the_answers_that_are_good_may_be_others_than_noerror() -> None:
     assert parse(DNSPERF, "NXDOMAIN").good == 0
 
 
-def test_the_command_has_a_rate_only_where_one_is_asked_for(tmp_path: Path) -> None:
+def test_the_command_has_a_rate_only_if_one_is_requested(tmp_path: Path) -> None:
     queries = write_queries(tmp_path)
     free = Load(3.0, 10, 100, None).command("dnsperf", 5300, queries)
     paced = Load(3.0, 10, 100, 20_000).command("dnsperf", 5300, queries)

@@ -17,7 +17,7 @@ from rrdns.dns.query import scan
 from rrdns.model.rrtypes import FORMERR
 
 
-def test_messages_are_what_they_say() -> None:
+def test_messages_match_their_descriptions() -> None:
     query = scan(message(7, "mx1.example.com", "MX"))
     assert query is not None
     assert (query.ident, query.name, query.rrtype, query.rrclass, query.error) == (

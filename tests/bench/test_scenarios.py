@@ -87,7 +87,7 @@ def test_start_and_memory_are_compared_with_the_best_of_the_others() -> None:
     assert beside_the_best({"nsd": 1.0}, {"nsd": 9.0}) == {}
 
 
-def test_memory_has_grown_if_it_ends_above_what_it_was_after_the_first_reloads() -> None:
+def test_memory_has_grown_if_it_ends_above_its_level_after_the_first_reloads() -> None:
     sizes = [10, 20, *[100] * 9, *[110] * 20]
     quiet = [_answered(p99=0.00005)]
     reloads = Reloads([0.25] * len(sizes), sizes, quiet, [_answered(p99=0.0005)])

@@ -45,7 +45,7 @@ def _question_of(wire: bytes) -> bytes:
     return wire[12 : position + 5]
 
 
-def test_thousands_of_questions_are_asked(replies: Replies) -> None:
+def test_thousands_of_queries_are_sent(replies: Replies) -> None:
     assert len(replies) > 5000
     ours = [said(wires["rrdns"]) for _, wires in replies]
     rcodes = Counter(reply.rcode for reply in ours)
@@ -55,7 +55,7 @@ def test_thousands_of_questions_are_asked(replies: Replies) -> None:
     assert sum("TC" in reply.flags for reply in ours) > 50
 
 
-def test_both_executors_say_the_same_octets(replies: Replies) -> None:
+def test_both_executors_return_the_same_bytes(replies: Replies) -> None:
     require_native()
     assert [question for question, wires in replies if wires["rrdns"] != wires["python"]] == []
 

@@ -152,7 +152,7 @@ def test_a_file_has_the_records_that_bind_reads(tmp_path: Path, text: str) -> No
         ("a SOA ns1 root 1 2 3 4 5\na A 192.0.2.1\n", {"A"}),
     ],
 )
-def test_what_bind_refuses_whole_is_left_out_alone(
+def test_only_the_bad_record_is_dropped_where_bind_rejects_the_zone(
     tmp_path: Path, lines: str, kept: set[str]
 ) -> None:
     require_program("named-compilezone")

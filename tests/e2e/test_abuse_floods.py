@@ -76,7 +76,7 @@ def server(tmp_path_factory: pytest.TempPathFactory, executor: str) -> Iterator[
 
 
 @pytest.mark.parametrize("kind", KINDS, ids=[kind.name for kind in KINDS])
-def test_a_flood_keeps_nobody_from_an_answer(server: Victim, executor: str, kind: Kind) -> None:
+def test_a_flood_does_not_block_other_clients(server: Victim, executor: str, kind: Kind) -> None:
     flood = Flood(kind.make)
     # Warm up first, so that the server's bounded caches are full before memory is measured.
     with flood.running(server.port, kind.per_second):

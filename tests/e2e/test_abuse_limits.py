@@ -58,7 +58,7 @@ def test_accounts_are_of_a_prefix_and_a_question(server: Victim) -> None:
         assert whole(burst(other, MX1, 100)) == 100
 
 
-def test_whoever_is_told_to_use_tcp_gets_the_answer_there(server: Victim) -> None:
+def test_a_client_sent_to_tcp_gets_its_answer_there(server: Victim) -> None:
     dig, before = Dig("127.0.0.1", server.port), server.metric("rrdns_rate_limited_total")
     with Flood(lambda _: MX1).running(server.port, 2000):
         wait_until(

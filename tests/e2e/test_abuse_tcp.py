@@ -190,7 +190,7 @@ def test_thousands_of_queries_in_one_write_and_a_half_closed_connection(patient:
 
 
 @pytest.mark.parametrize("lie", [0, 1, 11, 65535])
-def test_a_length_that_lies_harms_nobody_else(impatient: Victim, lie: int) -> None:
+def test_a_wrong_length_prefix_does_not_affect_other_clients(impatient: Victim, lie: int) -> None:
     with impatient.connect() as liar, impatient.connect() as honest:
         liar.sendall(struct.pack("!H", lie) + MX1)
         assert answered(honest)

@@ -131,7 +131,7 @@ def test_a_restart_under_2000_queries_a_second_loses_none(
 
 
 @EXECUTORS
-def test_what_came_before_the_start_is_answered(
+def test_queries_received_before_the_start_are_answered(
     tmp_path: Path, port: int, executor: str, passing: Passing
 ) -> None:
     path = _configuration(tmp_path, port, executor, free_port("127.0.28.1"))

@@ -49,7 +49,7 @@ add rule inet outgoing output tcp dport 25 ip daddr 10.25.0.0/24 drop
 FLOW = "Mail flows: 2 of 3 nodes up, tested up to MAIL FROM; filtering is not tested"
 
 
-def test_a_dead_filter_and_a_blind_server_are_told_once_each(tmp_path: Path) -> None:
+def test_a_failed_node_and_a_blind_server_alert_once_each(tmp_path: Path) -> None:
     require_program("nft")
     path = tmp_path / "rrdns.yaml"
     written = configuration(
@@ -109,7 +109,7 @@ def test_a_dead_filter_and_a_blind_server_are_told_once_each(tmp_path: Path) -> 
             assert str(told(3)["Subject"]).startswith("ns1: resolved: ns1 cannot check any node")
 
 
-def test_what_is_wrong_with_two_name_servers_is_told(tmp_path: Path) -> None:
+def test_problems_of_two_name_servers_raise_alerts(tmp_path: Path) -> None:
     """Alerts about a peer: wrong key, missed reload, local drain, blocked health checks, outage.
 
     While one server cannot run health checks, a node dies, which only the other server removes.

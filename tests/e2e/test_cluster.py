@@ -46,7 +46,7 @@ def test_a_dead_node_is_out_everywhere(made: Cluster) -> None:
     made.wait_until_all()
 
 
-def test_what_a_majority_does_not_reach_is_out_everywhere(made: Cluster) -> None:
+def test_a_node_unreachable_for_a_majority_is_removed_everywhere(made: Cluster) -> None:
     made.cut([NODES["server1"]], [MEMBERS["ns1"], MEMBERS["ns2"]])
     made.wait_until_all(server1=False)
     (votes,) = (

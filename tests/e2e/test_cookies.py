@@ -204,7 +204,7 @@ def test_dig_shows_nsid_and_the_extended_error(servers: Servers) -> None:
         ("status.rrdns", '"server1/primary 192.0.2.11 up"'),
     ],
 )
-def test_dig_reads_what_class_ch_tells(servers: Servers, name: str, told: str) -> None:
+def test_dig_reads_class_ch_answers(servers: Servers, name: str, told: str) -> None:
     reply = Dig("127.0.0.1", servers.ports["rrdns"])(name, "CH", "TXT", "+norec")
     assert (reply.status, reply.values) == ("NOERROR", [told])
     assert "WARNING" not in reply.text

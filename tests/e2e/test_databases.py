@@ -183,7 +183,7 @@ def test_the_whole_life_of_a_panels_database(path: Path, port: int, panel: Datab
     assert PASSWORD not in told + words
 
 
-def test_a_wrong_password_is_told_without_it(path: Path, running: Database) -> None:
+def test_a_wrong_password_is_reported_without_it(path: Path, running: Database) -> None:
     control = _configure(path, running)
     (path.parent / "password").write_text("another secret")
     with serving(path) as server:
@@ -228,7 +228,7 @@ async def test_rows_are_read_as_they_are(running: Database, tmp_path: Path) -> N
 
 
 @pytest.mark.parametrize("made", ["postgresql"], indirect=True)
-async def test_names_that_changed_are_told_and_asked_for(
+async def test_changed_names_are_notified_and_fetched(
     running: Database, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     # Shorten the idle time after which the LISTEN connection is tested.

@@ -58,7 +58,7 @@ async def test_a_database_without_an_encoding(running: Database) -> None:
 
 
 @pytest.mark.parametrize("running", ["postgresql"], indirect=True)
-async def test_a_pooler_that_drops_notifications_is_told(
+async def test_a_pooler_that_drops_notifications_is_reported(
     running: Database, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(sqllisten, "_HEARD_SECONDS", 0.5)
@@ -87,7 +87,7 @@ async def test_a_pooler_that_drops_notifications_is_told(
 
 
 @pytest.mark.parametrize("running", ["postgresql"], indirect=True)
-async def test_a_replica_has_the_list_but_tells_of_no_changes(running: Database) -> None:
+async def test_a_replica_has_the_list_but_sends_no_change_notifications(running: Database) -> None:
     assert isinstance(running, Postgres)
     with running.replica() as port:
         url = _with_password(running.url).replace(str(running.port), str(port))

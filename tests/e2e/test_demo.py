@@ -124,7 +124,7 @@ def _wait_for_lines(demo: Demo, command: str, shown: list[str]) -> None:
     )
 
 
-def test_the_readmes_commands_print_what_it_shows(demo: Demo) -> None:
+def test_the_readme_commands_print_the_documented_output(demo: Demo) -> None:
     commands = list(_console((ROOT / "README.md").read_text()))
     assert len(commands) >= 3
     for command, shown in commands:

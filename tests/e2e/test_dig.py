@@ -68,7 +68,7 @@ def test_the_filtered_domain_has_its_profiles_mx(dig: Dig) -> None:
     assert sorted(reply.values) == ["10 mx1.example.com.", "20 mx2.example.com."]
 
 
-def test_what_is_not_there_is_said_with_the_soa(dig: Dig) -> None:
+def test_negative_answers_carry_the_soa(dig: Dig) -> None:
     missing = dig("nothere.example.com", "A")
     assert (missing.status, [record[2] for record in missing.authority]) == ("NXDOMAIN", ["SOA"])
     nodata = dig("mx2.example.com", "TXT")
@@ -88,7 +88,7 @@ def test_static_records_and_the_case_of_the_question(dig: Dig) -> None:
     assert dig("example.com", "SOA").values[0].startswith("ns1.example.com. hostmaster.")
 
 
-def test_wildcard_sockets_answer_from_the_address_that_was_asked(tmp_path: Path) -> None:
+def test_wildcard_sockets_answer_from_the_queried_address(tmp_path: Path) -> None:
     addresses = ["10.99.0.1", "10.99.0.2", "10.99.0.3", "fd99::1", "fd99::2", "fd99::3"]
     with namespace(*addresses) as inside:
         path = tmp_path / "rrdns.yaml"

@@ -120,7 +120,7 @@ def at_home(path: Path, panel: Control) -> Iterator[Path]:
 
 
 @pytest.mark.parametrize("block", PANEL, ids=str)
-def test_the_examples_for_panels_do_what_they_say(
+def test_the_examples_for_panels_work_as_documented(
     at_home: Path, block: Fence, panel: Control, require_program: Callable[[str], str]
 ) -> None:
     text = block.text.replace(SOCKET, str(panel.path))

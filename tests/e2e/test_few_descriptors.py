@@ -41,7 +41,7 @@ def write(path: Path, port: int, http: int, smtp: int) -> None:
     )
 
 
-def test_without_a_descriptor_it_answers_and_can_be_asked(tmp_path: Path, port: int) -> None:
+def test_dns_and_control_work_without_a_free_descriptor(tmp_path: Path, port: int) -> None:
     http, smtp = free_port(), free_port("127.0.28.1")
     path = tmp_path / "rrdns.yaml"
     write(path, port, http, smtp)

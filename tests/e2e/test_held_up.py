@@ -46,7 +46,7 @@ int epoll_wait(int epoll, struct epoll_event *events, int count, int timeout) {
 """
 
 
-def test_a_log_that_nobody_reads(tmp_path: Path, port: int) -> None:
+def test_an_unread_log_pipe(tmp_path: Path, port: int) -> None:
     """When the log pipe is full, health checks, answers, commands and shutdown still work."""
     smtp = free_port("127.0.35.1")
     path = tmp_path / "rrdns.yaml"

@@ -34,7 +34,7 @@ def probed(inside: Namespace, *addresses: str) -> object:
     return json.loads(inside.run(sys.executable, "-c", PROBES, *addresses))
 
 
-def test_what_this_machine_drops_is_its_own_trouble() -> None:
+def test_a_local_firewall_drop_is_a_local_error() -> None:
     require_program("nft")
     with namespace(HELD_BACK, SILENT, REFUSED, "fd25::1") as inside:
         inside.drop(SILENT)
@@ -66,7 +66,7 @@ add rule inet outgoing output ip6 daddr {FAR_IPV6} reject with icmpv6 admin-proh
     ]
 
 
-def test_a_rejection_in_the_name_of_a_node_is_told_from_the_nodes_own() -> None:
+def test_a_local_rejection_is_distinguished_from_the_nodes_own() -> None:
     require_program("nft")
     node = [f"{network}{number}" for network in ("10.27.0.", "fd27::") for number in (2, 3, 4)]
     wires = {

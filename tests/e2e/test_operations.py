@@ -57,7 +57,7 @@ def test_reloads_lose_no_query(
         assert (answered.lost, answered.good) == (0, answered.sent)
 
 
-def test_the_reload_verb_tells_the_verdict(path: Path, port: int) -> None:
+def test_the_reload_command_reports_the_result(path: Path, port: int) -> None:
     good = path.read_text()
     with serving(path):
         path.write_text(good.replace("server2:", "server9:"))
@@ -118,7 +118,7 @@ def test_a_cold_start_serves_the_good_lines_of_a_domain_file(
         assert "\nrrdns_config_last_reload_successful 1.0\n" in fetch(metrics)
 
 
-def test_sigterm_answers_what_it_has_and_exits_0(path: Path, port: int) -> None:
+def test_sigterm_answers_pending_queries_and_exits_0(path: Path, port: int) -> None:
     head = bytes.fromhex("0000 0001 0000 0000 0000")
     question = b"\x03mx1\x07example\x03com\0" + bytes.fromhex("0001 0001")
     with (

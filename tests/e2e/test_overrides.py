@@ -110,7 +110,7 @@ def test_a_node_is_drained_and_taken_back(tmp_path: Path, port: int) -> None:
         assert "rrdns_node_override{" not in fetch(metrics)
 
 
-def test_what_the_verb_refuses_and_warns_of(site: Site) -> None:
+def test_refusals_and_warnings_of_the_command(site: Site) -> None:
     command = ["-c", str(site.path), "node"]
     with serving(site.path):
         unknown = rrdns(*command, "down", "servr1")
@@ -131,7 +131,7 @@ def test_what_the_verb_refuses_and_warns_of(site: Site) -> None:
         assert "2 means 2 seconds: write --for 2m for minutes, 2h for hours" in short.stderr
 
 
-def test_a_reload_tells_whom_a_renamed_node_lets_back(site: Site) -> None:
+def test_a_reload_reports_addresses_that_a_renamed_node_returns_to_dns(site: Site) -> None:
     command = ["-c", str(site.path)]
     with serving(site.path):
         assert rrdns(*command, "node", "down", "server1").returncode == 0

@@ -88,7 +88,7 @@ def test_a_kill_in_the_middle_of_a_write_loses_nothing_that_was_acknowledged(
     }  # fmt: skip
 
 
-def test_a_full_disk_stops_nothing_and_is_told(path: Path, state: Path, port: int) -> None:
+def test_a_full_disk_stops_nothing_and_is_reported(path: Path, state: Path, port: int) -> None:
     dig, control = Dig("127.0.0.1", port), Control(path.parent / "control.sock")
     with disk(state) as small:
         with serving(path) as server:
@@ -114,7 +114,7 @@ def test_a_full_disk_stops_nothing_and_is_told(path: Path, state: Path, port: in
             assert dig.addresses(MX1) == ALL - {"192.0.2.1", "192.0.2.2"}
 
 
-def test_a_read_only_disk_stops_nothing_and_is_told(path: Path, state: Path, port: int) -> None:
+def test_a_read_only_disk_stops_nothing_and_is_reported(path: Path, state: Path, port: int) -> None:
     dig, control = Dig("127.0.0.1", port), Control(path.parent / "control.sock")
     with disk(state) as small:
         with serving(path) as server:

@@ -160,7 +160,7 @@ def test_the_sdist_has_the_source_and_nothing_that_was_made(dist: Dist) -> None:
     assert [name for name in names if name.endswith(made) or name.startswith("tests/")] == []
 
 
-def test_the_wheel_has_all_modules_types_pages_and_what_was_compiled(dist: Dist) -> None:
+def test_the_wheel_has_all_modules_types_pages_and_extensions(dist: Dist) -> None:
     with zipfile.ZipFile(dist.wheel) as archive:
         names = set(archive.namelist())
         metadata = email.message_from_bytes(archive.read(f"{INFO}/METADATA"))

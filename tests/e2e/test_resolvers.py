@@ -76,7 +76,7 @@ def test_mail_finds_its_way(internet: SmallInternet, running: Resolver, domain: 
     [("large.example.com", LARGE), ("huge.example.com", HUGE)],
     ids=["large", "huge"],
 )
-def test_what_udp_does_not_hold_comes_over_tcp(
+def test_answers_too_large_for_udp_come_over_tcp(
     internet: SmallInternet, running: Resolver, name: str, text: str
 ) -> None:
     running.flush()
@@ -90,7 +90,7 @@ def test_what_udp_does_not_hold_comes_over_tcp(
         assert protos == ({"udp", "tcp"} if name in running.variant.truncated else {"udp"})
 
 
-def test_what_is_not_there_is_told_with_its_zone(running: Resolver) -> None:
+def test_negative_answers_name_their_zone(running: Resolver) -> None:
     replies = running.ask_all([(name, rrtype) for name, rrtype, _, _ in ABSENT])
     for (name, _, status, apex), reply in zip(ABSENT, replies, strict=True):
         assert (name, reply.status, reply.values) == (name, status, []), reply.text

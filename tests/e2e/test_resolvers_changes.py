@@ -40,7 +40,7 @@ def _expected(without: str) -> list[set[str]]:
     return _answers(lambda name, family: behind(NAMES[name], family, without=without))
 
 
-def test_a_dead_node_leaves_what_resolvers_answer_and_comes_back(
+def test_a_dead_node_leaves_resolver_answers_and_returns(
     internet: SmallInternet, resolvers: Resolvers
 ) -> None:
     ours = internet.ours()
@@ -86,7 +86,7 @@ def test_the_order_of_an_answer_passes_through_unbound(resolvers: Resolvers) -> 
     assert max(leads.values()) - min(leads.values()) <= LOOPS
 
 
-def test_a_domain_that_is_not_ours_is_what_they_find_fault_with(resolvers: Resolvers) -> None:
+def test_resolvers_fail_for_a_domain_that_is_not_ours(resolvers: Resolvers) -> None:
     for running in resolvers:
         assert running.faults() == []
         assert running.ask("stranger.test", "MX").status == "SERVFAIL"

@@ -82,7 +82,7 @@ def dig(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Dig]:
 
 
 @pytest.mark.parametrize("expected", TESTS, ids=[test.section for test in TESTS])
-def test_the_answer_is_what_the_rfc_expects(dig: Dig, expected: Expected) -> None:
+def test_the_answer_matches_the_rfc(dig: Dig, expected: Expected) -> None:
     reply = dig(*expected.words)
     assert reply.status == expected.status
     assert [record[2] for record in reply.answers] == (["SOA"] if expected.soa else [])

@@ -174,7 +174,7 @@ def test_a_fleet_follows_the_nodes(fleet: Fleet) -> None:
     fleet.all_answer(both)
 
 
-def test_every_record_is_what_rrdns_answers(fleet: Fleet) -> None:
+def test_every_record_matches_the_answer_of_rrdns(fleet: Fleet) -> None:
     fleet.wait_until_settled()
     for rrtype in ("NS", "MX", "TXT", "AAAA"):
         given = fleet.place.answers(DOMAINS, rrtype)
@@ -201,7 +201,7 @@ def test_every_record_is_what_rrdns_answers(fleet: Fleet) -> None:
 
 
 @pytest.mark.parametrize("kind", KINDS)
-def test_a_secondary_answers_what_delv_validates(fleet: Fleet, kind: str) -> None:
+def test_delv_validates_the_answers_of_a_secondary(fleet: Fleet, kind: str) -> None:
     place = fleet.places[kind]
     (key,) = fleet.place.ask("example.com", "DNSKEY")
     numbers, text = " ".join(key.split()[:3]), "".join(key.split()[3:])
@@ -255,7 +255,7 @@ def test_clients_of_other_makes_trust_answers_to_the_right_key_alone(fleet: Flee
             assert ("verif" in text) == (error != "NOERROR"), text
 
 
-def test_a_new_domain_reaches_those_that_read_the_catalog(fleet: Fleet) -> None:
+def test_a_new_domain_reaches_catalog_consumers(fleet: Fleet) -> None:
     fleet.all_answer(set(NODES.values()))
     # Skip NSD, because this version does not support catalog zones.
     places = {kind: place for kind, place in fleet.places.items() if kind != "nsd"}
@@ -277,7 +277,7 @@ def test_a_new_domain_reaches_those_that_read_the_catalog(fleet: Fleet) -> None:
     assert is_gone()
 
 
-def test_a_changed_whole_zone_travels_as_its_difference(fleet: Fleet) -> None:
+def test_a_changed_hosted_zone_is_transferred_incrementally(fleet: Fleet) -> None:
     fleet.write_whole_zone(2, "new")
     assert rrdns("-c", str(fleet.path), "reload").returncode == 0
     for kind, place in fleet.places.items():

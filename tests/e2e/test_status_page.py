@@ -82,7 +82,7 @@ def browse(server: Server, directory: Path, *options: str) -> str:
     return done.stdout
 
 
-def test_it_refreshes_itself_and_asks_for_nothing_else(tmp_path: Path) -> None:
+def test_it_refreshes_itself_and_requests_nothing_else(tmp_path: Path) -> None:
     with serving() as server:
         # Fast-forward the browser's virtual clock past two refreshes of the page.
         found = browse(server, tmp_path, "--virtual-time-budget=11500")

@@ -98,7 +98,7 @@ def _low_port() -> int:
     raise AssertionError("no port below 1024 is free")
 
 
-def test_a_file_that_the_user_cannot_read_is_told_of_at_once(directory: Path) -> None:
+def test_a_file_that_the_user_cannot_read_is_reported_at_once(directory: Path) -> None:
     port = free_port()
     path = _write(directory, port)
     path.chmod(0o600)

@@ -66,7 +66,7 @@ def reply_to(asker: socket.socket, address: str, packet: bytes, scope: int = 0) 
 
 
 @pytest.mark.parametrize("executor", ["python", "native"])
-def test_replies_leave_from_the_address_that_was_asked(tmp_path: Path, executor: str) -> None:
+def test_replies_leave_from_the_queried_address(tmp_path: Path, executor: str) -> None:
     require_executor(executor)
     path = tmp_path / "rrdns.yaml"
     path.write_text(

@@ -3,5 +3,5 @@
 from fuzz.threads_target import stir
 
 
-async def test_loops_answer_beside_all_changes() -> None:
+async def test_loops_answer_during_all_changes() -> None:
     assert await stir(0.5)

@@ -72,7 +72,7 @@ def test_the_table_has_the_responders_bytes(
 
 
 @TRANSPORTS
-def test_nothing_is_told_that_is_not_configured(
+def test_nothing_is_disclosed_unless_configured(
     golden_snapshot: Snapshot, transport: Transport
 ) -> None:
     silent = replace(golden_snapshot, identity=None, version=None, cookie_secrets=())
@@ -87,7 +87,7 @@ def test_nothing_is_told_that_is_not_configured(
     assert wrong({case.name: case for case in OPTIONS}, tells_nothing) == {}
 
 
-def test_every_name_is_asked_about_once() -> None:
+def test_every_name_is_queried_once() -> None:
     assert len(NAMED) == len(CASES) >= 700
 
 

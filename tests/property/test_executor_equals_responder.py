@@ -94,7 +94,7 @@ def _compare(
 @pytest.mark.timeout(600)
 @settings(BOUNDED, max_examples=15)
 @given(st.data())
-def test_executors_say_what_the_responder_says(data: st.DataObject) -> None:
+def test_executors_match_the_responder(data: st.DataObject) -> None:
     config = data.draw(configs())
     first = make_snapshot(config, data.draw(healths(config)))
     table = compile_table(first, 1)
@@ -122,7 +122,7 @@ def test_executors_say_what_the_responder_says(data: st.DataObject) -> None:
 
 @settings(BOUNDED, max_examples=7)
 @given(st.data())
-def test_executors_prove_what_the_responder_proves(data: st.DataObject) -> None:
+def test_executor_proofs_match_the_responder(data: st.DataObject) -> None:
     config = data.draw(configs())
     snapshot = presigned(signed(make_snapshot(config, data.draw(healths(config)))))
     executors = [make(compile_table(snapshot, 1)) for make in BUILT]
@@ -135,7 +135,7 @@ def test_executors_prove_what_the_responder_proves(data: st.DataObject) -> None:
 
 @BOUNDED
 @given(st.data())
-def test_a_reply_keeps_to_its_limit_and_to_what_was_asked(data: st.DataObject) -> None:
+def test_a_reply_respects_its_size_limit_and_the_query(data: st.DataObject) -> None:
     config = data.draw(configs())
     snapshot = make_snapshot(config, {})
     asked = data.draw(queries())
@@ -177,13 +177,13 @@ def golden() -> Table:
 
 @settings(BOUNDED, max_examples=100)
 @given(st.binary(max_size=300), st.booleans())
-def test_no_octets_raise(golden: Table, packet: bytes, tcp: bool) -> None:
+def test_arbitrary_bytes_never_raise(golden: Table, packet: bytes, tcp: bool) -> None:
     _compare([make(golden) for make in BUILT], golden.snapshot, Asked(packet, tcp), Turns())
 
 
 @settings(BOUNDED, max_examples=100)
 @given(st.binary(max_size=300), st.integers(0, 3), st.booleans())
-def test_no_octets_behind_a_sound_header_raise(
+def test_arbitrary_bytes_after_a_valid_header_never_raise(
     golden: Table, body: bytes, records: int, tcp: bool
 ) -> None:
     packet = message(body, counts=(1, 0, 0, records), flags=RD)

@@ -160,7 +160,7 @@ class Written:
 
 @MANY
 @given(worlds())
-def test_a_selection_is_what_the_design_says(
+def test_a_selection_matches_the_design(
     world: tuple[Host, Host | None, dict[TargetKey, Health], Overrides],
 ) -> None:
     """The last selection step, failing open, is covered by test_mail_arrives.py."""
@@ -206,7 +206,7 @@ def test_a_host_answers_in_at_least_one_family(
 
 @MANY
 @given(worlds(), st.data())
-def test_what_gets_healthier_is_never_taken_out_for_it(
+def test_better_health_never_removes_an_address(
     world: tuple[Host, Host | None, dict[TargetKey, Health], Overrides], data: st.DataObject
 ) -> None:
     host, fallback, found, said = world

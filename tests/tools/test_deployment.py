@@ -32,13 +32,13 @@ def settings(text: str) -> dict[str, list[str]]:
     return found
 
 
-def test_the_unit_starts_and_reloads_what_is_installed() -> None:
+def test_the_unit_starts_and_reloads_the_installed_program() -> None:
     unit = settings(UNIT.read_text())
     assert unit["ExecStart"] == [f"{INSTALLED} -c /etc/rrdns/rrdns.yaml serve"]
     assert unit["ExecReload"] == [f"{INSTALLED} -c /etc/rrdns/rrdns.yaml reload"]
 
 
-def test_the_unit_gives_what_the_design_asks_of_it() -> None:
+def test_the_unit_has_the_required_settings() -> None:
     unit = settings(UNIT.read_text())
     assert unit["Type"] == ["notify"]
     assert unit["User"] == ["rrdns"]
@@ -70,7 +70,7 @@ def installed_unit(tmp_path: Path) -> Path:
     return unit
 
 
-def test_the_socket_unit_holds_what_the_default_configuration_listens_on() -> None:
+def test_the_socket_unit_matches_the_default_listen_addresses() -> None:
     unit = settings(SOCKET.read_text())
     wanted = [str(endpoint) for endpoint in DEFAULT_LISTEN]
     assert unit["ListenDatagram"] == unit["ListenStream"] == wanted
@@ -161,7 +161,7 @@ def test_the_image_is_built_with_a_python_that_the_project_supports() -> None:
     assert "3.14.1" not in SpecifierSet(wanted)
 
 
-def test_the_compiler_stays_behind_and_what_it_makes_is_required() -> None:
+def test_the_image_omits_the_compiler_and_requires_the_extensions() -> None:
     build = [one.rest for one in dockerfile() if one.stage == 0]
     assert "RRDNS_NATIVE=require" in build
     assert not any("gcc" in rest or "apt-get" in rest for rest in last_stage("RUN"))
@@ -174,7 +174,7 @@ def test_hadolint_finds_nothing_wrong(require_program: Callable[[str], str]) -> 
     assert (code, said) == (0, "")
 
 
-def test_the_server_in_the_image_is_not_root_and_tells_its_health() -> None:
+def test_the_server_in_the_image_is_not_root_and_reports_its_health() -> None:
     assert last_stage("USER") == ["10053:10053"]
     assert last_stage("STOPSIGNAL") == ["SIGTERM"]
     assert last_stage("EXPOSE") == ["53/udp 53/tcp 9353/tcp"]
@@ -185,7 +185,7 @@ def test_the_server_in_the_image_is_not_root_and_tells_its_health() -> None:
     assert "ProxyHandler({})" in health
 
 
-def test_what_the_image_is_built_from_is_there_and_is_let_in() -> None:
+def test_the_image_sources_exist_and_are_not_ignored() -> None:
     ignored = (ROOT / ".dockerignore").read_text().splitlines()
     for one in dockerfile():
         if (one.stage, one.word) == (0, "COPY"):
@@ -197,7 +197,7 @@ def test_what_the_image_is_built_from_is_there_and_is_let_in() -> None:
 
 
 @pytest.mark.parametrize("earlier", [True, False])
-def test_the_package_tells_of_an_earlier_installation(tmp_path: Path, earlier: bool) -> None:
+def test_the_package_warns_of_an_earlier_installation(tmp_path: Path, earlier: bool) -> None:
     program = tmp_path / "usr/local/bin/rrdns"
     program.parent.mkdir(parents=True)
     if earlier:

@@ -128,7 +128,7 @@ def test_nft_takes_a_rule_set(
 
 
 @blocks(of("zone"))
-def test_a_zone_fragment_is_what_the_shipped_configuration_wants(block: Fence) -> None:
+def test_a_zone_fragment_matches_the_shipped_configuration(block: Fence) -> None:
     apex = from_text(f"{block.word}.")
     rrsets, problems = parse_zone_file(block.text, str(block), apex, 3600)
     assert problems == []
@@ -138,7 +138,7 @@ def test_a_zone_fragment_is_what_the_shipped_configuration_wants(block: Fence) -
 
 
 @blocks(of("sh", OPERATOR))
-def test_what_is_not_run_names_what_there_is(block: Fence) -> None:
+def test_examples_that_are_not_run_use_existing_names(block: Fence) -> None:
     for command in commands(block):
         words = shlex.split(command, comments=True)
         for word in words:

@@ -92,5 +92,5 @@ def test_the_files_can_be_installed_together_and_every_pin_has_hashes(file: str)
         assert everything.get(name, pin).version == pin.version
 
 
-def test_a_build_by_others_asks_for_what_ours_pins() -> None:
+def test_build_requirements_match_the_pins() -> None:
     assert DOCUMENT["build-system"]["requires"] == list(group("build"))

@@ -14,7 +14,7 @@ def make(require_program: Callable[[str], str], *words: str) -> str:
     return done.stdout
 
 
-def test_a_changed_source_of_an_extension_is_built_anew(
+def test_a_changed_extension_source_is_rebuilt(
     require_program: Callable[[str], str],
 ) -> None:
     database = make(require_program, "--question", "--print-data-base", "setup")
@@ -28,7 +28,7 @@ def test_a_changed_source_of_an_extension_is_built_anew(
     assert {"pyproject.toml", "setup.py", *locks, *map(str, sources)} == set(needed.split())
 
 
-def test_help_tells_every_target(require_program: Callable[[str], str]) -> None:
+def test_help_lists_every_target(require_program: Callable[[str], str]) -> None:
     text = (ROOT / "Makefile").read_text()
     targets = re.findall(r"^([a-z-]+):", text, re.MULTILINE)
     told = re.findall(r"^make (\S+) +\S", make(require_program, "help"), re.MULTILINE)

@@ -37,7 +37,7 @@ def shown(require_program: Callable[[str], str], request: pytest.FixtureRequest)
     return done.stdout
 
 
-def test_the_pages_are_those_that_the_code_makes() -> None:
+def test_the_pages_match_the_generated_ones() -> None:
     for path, text in pages().items():
         assert path.read_text() == text, "run `make docs`"
 

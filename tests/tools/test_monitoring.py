@@ -113,7 +113,7 @@ def test_every_metric_and_label_exists(title: str, expression: str) -> None:
         assert {label.strip() for label in labels.split(",")} <= known
 
 
-def test_the_dashboard_shows_every_family_that_tells_of_trouble() -> None:
+def test_the_dashboard_shows_every_error_metric() -> None:
     shown = {metric for _, expression in EXPRESSIONS for metric, _ in SELECTED.findall(expression)}
     # Metrics that the dashboard omits, because they are fixed at start-up or duplicate another.
     left_out = {
@@ -157,7 +157,7 @@ def _mounts(service: dict[str, Any]) -> Iterator[tuple[str, str]]:
         yield source, target
 
 
-def test_what_compose_mounts_and_builds_is_there() -> None:
+def test_compose_mounts_and_build_contexts_exist() -> None:
     compose = yaml.safe_load((DEPLOY / "compose.yaml").read_text())
     named = set(compose["volumes"])
     for service in compose["services"].values():

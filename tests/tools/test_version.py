@@ -36,6 +36,6 @@ def test_the_changelog_knows_no_newer_one() -> None:
     assert [numbers(one) for one in released] == sorted(map(numbers, released), reverse=True)
 
 
-def test_the_man_pages_tell_it() -> None:
+def test_the_man_pages_show_the_version() -> None:
     for page in ("rrdns.1", "rrdns.yaml.5"):
         assert f'"rrdns {__version__}"' in (ROOT / "man" / page).read_text()

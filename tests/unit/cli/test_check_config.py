@@ -39,7 +39,7 @@ def test_warnings_go_to_stderr_and_are_refused_only_by_strict(
 
 
 @pytest.mark.parametrize(("others", "said"), [("", True), (", 192.0.2.1", False)])
-def test_a_server_that_names_only_itself_asks_nobody(
+def test_a_server_that_names_only_itself_sends_no_queries(
     rrdns: Rrdns, config_path: Path, others: str, said: bool
 ) -> None:
     text = config_path.read_text()
@@ -49,7 +49,7 @@ def test_a_server_that_names_only_itself_asks_nobody(
 
 
 @pytest.mark.parametrize("name", ["none.yaml", "."])
-def test_a_file_that_cannot_be_read_is_told_in_one_line(
+def test_a_file_that_cannot_be_read_is_reported_in_one_line(
     rrdns: Rrdns, tmp_path: Path, name: str
 ) -> None:
     path = tmp_path / name

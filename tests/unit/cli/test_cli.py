@@ -21,7 +21,7 @@ def test_version(rrdns: Rrdns) -> None:
     assert rrdns("--version").stdout == f"rrdns {told} (executor {available()})\n"
 
 
-def test_help_lists_every_verb_with_what_it_does(rrdns: Rrdns) -> None:
+def test_help_lists_every_command_with_its_summary(rrdns: Rrdns) -> None:
     lines = rrdns("--help").stdout.splitlines()
     for verb in SUBCOMMANDS:
         (line,) = [line for line in lines if line.startswith(f"  {verb} ")]

@@ -12,7 +12,7 @@ from rrdns.cli import client
 from rrdns.model.errors import ControlError, NotRunningError, RefusedError, UnreadableError
 
 
-def test_the_socket_is_beside_the_configuration_even_while_that_has_errors(tmp_path: Path) -> None:
+def test_the_socket_is_found_next_to_an_invalid_configuration(tmp_path: Path) -> None:
     path = tmp_path / "rrdns.yaml"
     path.write_text("server: {control: here.sock, control_group: admins, odd: 1}\nnodes: 3\n")
     assert client.find_server(str(path)) == (str(path), str(tmp_path / "here.sock"), "admins")
@@ -22,11 +22,11 @@ def test_the_socket_is_beside_the_configuration_even_while_that_has_errors(tmp_p
         client.find_server(str(tmp_path / "none"))
 
 
-def test_octets_that_are_no_text_reach_the_server() -> None:
+def test_bytes_that_are_not_text_reach_the_server() -> None:
     assert client.quoted("a/b\udcfc\u00fc") == "a%2Fb%FC%C3%BC"
 
 
-def test_a_server_that_runs_since_before_an_upgrade_is_told(
+def test_a_server_started_before_an_upgrade_is_reported(
     config_path: Path, stub: ControlStub
 ) -> None:
     stub.replies = {("GET", "/new"): (404, {"error": "Not Found"})}
@@ -80,7 +80,7 @@ def test_a_missing_permission_names_the_group(
     assert (group or "its group") in line
 
 
-def test_a_running_server_is_found_beside_a_broken_file(
+def test_a_running_server_is_found_despite_a_broken_file(
     rrdns: Rrdns, stub: ControlStub, config_path: Path
 ) -> None:
     stub.replies = {
@@ -118,7 +118,7 @@ def test_a_running_server_is_found_without_its_file_and_after_control_changed(
     assert (found.exit_code, "No such file" in found.stderr) == (0, True)
 
 
-def test_a_socket_that_somebody_deleted(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_deleted_socket_file(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     path = str(tmp_path / "control.sock")
     monkeypatch.setattr(client, "control_sockets", lambda: iter([path]))
     with pytest.raises(ControlError, match=r"the server is running, but \S+ was deleted") as error:

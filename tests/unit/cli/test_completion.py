@@ -35,7 +35,7 @@ def test_hosts_zones_domains_and_types_come_up_for_explain(config_path: Path) ->
     assert _complete(config_path, "explain", "mx1.example.com", "a") == ["A", "AAAA"]
 
 
-def test_what_can_be_overridden_comes_up_for_node(config_path: Path) -> None:
+def test_node_completes_the_override_targets(config_path: Path) -> None:
     text = config_path.read_text()
     own = "mx4: {addresses: [203.0.113.10]}"
     config_path.write_text(text.replace("mx1: {role", f"{own}\n      mx1: {{role", 1))

@@ -9,7 +9,7 @@ from support.stages.verbs import Rrdns
 DOMAINS = "/api/v1/domains"
 
 
-def test_add_tells_what_became_of_the_names(
+def test_add_reports_the_result_for_each_name(
     rrdns: Rrdns, stub: ControlStub, tmp_path: Path
 ) -> None:
     answer = {"ok": True, "added": 2, "present": 1, "refused": []}
@@ -83,7 +83,7 @@ def test_show(rrdns: Rrdns, stub: ControlStub) -> None:
     ]
 
 
-def test_show_a_whole_zone(rrdns: Rrdns, stub: ControlStub) -> None:
+def test_show_a_hosted_zone(rrdns: Rrdns, stub: ControlStub) -> None:
     zone = {
         "origin": "192.0.2.53:53", "state": "late", "serial": 7, "good_at": time.time() - 90,
         "trouble": "192.0.2.53:53: it answers REFUSED", "remarks": ["a remark"],

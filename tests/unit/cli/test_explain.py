@@ -9,14 +9,14 @@ from support.stages.verbs import Rrdns
 EXPLAIN = "/api/v1/explain?name=mx1.example.com.&type=A"
 
 
-def test_explain_asks_the_running_server(rrdns: Rrdns, stub: ControlStub) -> None:
+def test_explain_queries_the_running_server(rrdns: Rrdns, stub: ControlStub) -> None:
     stub.replies["GET", EXPLAIN] = (200, {"text": ["mx1.example.com. A: NOERROR", "host: ..."]})
     result = rrdns("explain", "MX1.example.com", "a")
     assert (result.exit_code, result.stderr) == (0, "")
     assert result.stdout == "mx1.example.com. A: NOERROR\nhost: ...\n"
 
 
-def test_without_a_server_explain_tells_of_the_other_way(rrdns: Rrdns, config_path: Path) -> None:
+def test_without_a_server_explain_suggests_the_alternative(rrdns: Rrdns, config_path: Path) -> None:
     result = rrdns("explain", "mx1.example.com", "A")
     assert (result.exit_code, result.stdout) == (1, "")
     (line,) = result.stderr.splitlines()
@@ -38,7 +38,7 @@ def test_explain_takes_internationalised_names_and_numbered_types(rrdns: Rrdns) 
 @pytest.mark.parametrize(
     ("name", "rrtype", "word"), [("a..b", "A", "empty label"), ("a.test", "AA", "record type")]
 )
-def test_explain_refuses_what_is_no_query(rrdns: Rrdns, name: str, rrtype: str, word: str) -> None:
+def test_explain_rejects_an_invalid_query(rrdns: Rrdns, name: str, rrtype: str, word: str) -> None:
     result = rrdns("explain", name, rrtype, "--offline")
     assert result.exit_code == 2
     assert word in result.stderr

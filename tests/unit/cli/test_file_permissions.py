@@ -24,7 +24,7 @@ def _told(files: list[str], named: str | None) -> list[str]:
     return [Path(line.partition(": ")[0]).name for line in configreaders.unreadable(files, named)]
 
 
-def test_files_that_a_user_cannot_read_are_told(
+def test_files_that_a_user_cannot_read_are_reported(
     files: list[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(os, "geteuid", lambda: 0)

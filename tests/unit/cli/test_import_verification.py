@@ -54,7 +54,7 @@ def test_the_same_records_are_no_difference() -> None:
         ),
     ],
 )
-def test_a_difference_is_told(records: str, expected: str) -> None:
+def test_a_difference_is_reported(records: str, expected: str) -> None:
     assert compare(records) == [f"differs: {expected}"]
 
 

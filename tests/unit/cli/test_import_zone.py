@@ -68,7 +68,7 @@ def test_hosts_can_be_named(rrdns: Rrdns, zone_file: Path) -> None:
     assert "      mx1: {role" not in result.stdout
 
 
-def test_what_a_server_would_not_answer_is_left_out_alone(rrdns: Rrdns, zone_file: Path) -> None:
+def test_only_unservable_records_are_omitted(rrdns: Rrdns, zone_file: Path) -> None:
     more = "www CNAME a.test.\nwww TXT x\nftp 1 A 192.0.2.9\n@ SOA ns1 admin 9 2 3 4 5\n"
     zone_file.write_text(ZONE + more)
     result = rrdns("import-zone", str(zone_file))
@@ -99,7 +99,7 @@ def test_an_export_may_lack_the_name_servers(rrdns: Rrdns, zone_file: Path) -> N
         (("192.0.2.21", "192.0.2.321"), ":9:1: "),
     ],
 )
-def test_what_cannot_be_imported_is_told(
+def test_records_that_cannot_be_imported_are_reported(
     rrdns: Rrdns, zone_file: Path, changed: tuple[str, str], said: str
 ) -> None:
     zone_file.write_text(ZONE.replace(*changed))
@@ -151,7 +151,9 @@ def test_several_zones_become_one_configuration(
     assert (named.exit_code, "--zone works with only one file" in named.stderr) == (2, True)
 
 
-def test_a_missing_dot_and_records_of_other_zones_are_told(rrdns: Rrdns, zone_file: Path) -> None:
+def test_a_missing_dot_and_records_of_other_zones_are_reported(
+    rrdns: Rrdns, zone_file: Path
+) -> None:
     zone_file.write_text(ZONE + "www.example.com A 192.0.2.80\nns2.other.net. A 203.0.113.53\n")
     result = rrdns("import-zone", str(zone_file))
     assert result.exit_code == 0
@@ -198,7 +200,9 @@ def test_files_are_included_from_below_the_zone_file(
         assert (result.exit_code, said in result.stderr) == (1, True)
 
 
-def test_what_the_configuration_cannot_hold_is_told(rrdns: Rrdns, zone_file: Path) -> None:
+def test_records_that_the_configuration_cannot_hold_are_reported(
+    rrdns: Rrdns, zone_file: Path
+) -> None:
     zone_file.write_text(ZONE + "@ MX 20 alias\nalias CNAME mx1\n")
     result = rrdns("import-zone", str(zone_file))
     assert result.exit_code == 1
@@ -214,7 +218,7 @@ def test_signatures_are_left_out(rrdns: Rrdns, zone_file: Path) -> None:
     assert "NSEC" not in result.stdout
 
 
-def test_types_that_only_some_servers_have_are_left_out_and_told(
+def test_types_that_only_some_servers_have_are_left_out_and_reported(
     rrdns: Rrdns, zone_file: Path
 ) -> None:
     windows = "@ 0 WINS L1 C900 (\n 192.0.2.5 )\n@ MX 20 mx2\nmx2 A 192.0.2.12\n"

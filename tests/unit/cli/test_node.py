@@ -47,7 +47,7 @@ def test_all_nodes_of_a_site_leave_with_one_command(rrdns: Rrdns, stub: ControlS
     assert len(stub.bodies) == 5
 
 
-def test_up_until_it_is_lifted_replaces_what_a_role_had(rrdns: Rrdns, stub: ControlStub) -> None:
+def test_an_indefinite_up_replaces_role_overrides(rrdns: Rrdns, stub: ControlStub) -> None:
     up = {**DOWN, "state": "up", "until": None, "reason": ""}
     stub.replies["PUT", "/api/v1/nodes/server1"] = _done(
         {"node": "server1", "role": None, "was": None, "override": up},
@@ -101,7 +101,9 @@ def test_a_refusal_is_the_servers_words(rrdns: Rrdns, stub: ControlStub) -> None
 
 
 @pytest.mark.parametrize(("status", "body"), [(500, {"error": "no"}), (200, []), (404, "no")])
-def test_an_odd_answer_is_told(rrdns: Rrdns, stub: ControlStub, status: int, body: object) -> None:
+def test_an_unexpected_response_is_reported(
+    rrdns: Rrdns, stub: ControlStub, status: int, body: object
+) -> None:
     stub.replies["PUT", "/api/v1/nodes/server1"] = (status, body)
     result = rrdns("node", "down", "server1")
     assert result.exit_code == 1
@@ -122,7 +124,7 @@ def test_a_misspelt_state_is_answered_with_the_nearest(rrdns: Rrdns) -> None:
 
 
 @pytest.mark.parametrize("name", ["server1/", "/primary", "a/b/c", "", "..", "server1/."])
-def test_what_is_no_place_is_told_without_the_server(rrdns: Rrdns, name: str) -> None:
+def test_an_invalid_target_is_reported_without_the_server(rrdns: Rrdns, name: str) -> None:
     result = rrdns("node", "down", name)
     assert result.exit_code == 1
     assert "is neither a node nor NODE/ROLE" in result.stderr

@@ -32,7 +32,7 @@ def test_a_web_or_mail_address_stands_for_its_domain(typed):
 
 
 @pytest.mark.parametrize("typed", ["", "shop", "*.shop.test", "192.0.2.1", "http://[::1]", "//[x"])
-def test_what_is_no_domain_of_a_customer_is_refused(typed):
+def test_an_invalid_customer_domain_is_rejected(typed):
     with pytest.raises(click.BadParameter):
         CustomerName().convert(typed, None, None)
 

@@ -64,14 +64,14 @@ def test_any_other_address_is_probed_with_the_defaults_of_health(
     assert result.stdout.startswith(f"127.0.3.77 port {watched.port} (ehlo): unreachable")
 
 
-def test_a_check_of_none_is_told(rrdns: Rrdns, config_path: Path) -> None:
+def test_a_check_of_none_is_reported(rrdns: Rrdns, config_path: Path) -> None:
     config_path.write_text("health: {check: none}\n" + config_path.read_text())
     result = rrdns("probe", "server1")
     assert result.exit_code == 0
     assert "not probed, because its health settings have `check: none`" in result.stdout
 
 
-def test_an_unknown_node_is_told_with_the_known_ones(rrdns: Rrdns) -> None:
+def test_an_unknown_node_is_reported_with_the_known_ones(rrdns: Rrdns) -> None:
     result = rrdns("probe", "server9")
     assert (result.exit_code, result.stdout) == (1, "")
     assert "no node 'server9'; its nodes are: server1, server2\n" in result.stderr
@@ -109,7 +109,7 @@ def test_tls_is_shown(
         assert words in result.stdout
 
 
-def test_a_certificate_that_expired_is_told(
+def test_a_certificate_that_expired_is_reported(
     rrdns: Rrdns, config_path: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("SSL_CERT_FILE", trusted(tmp_path))
@@ -124,7 +124,7 @@ def test_a_certificate_that_expired_is_told(
     assert "valid until 2021-01-01 00:00:00 UTC (-" in result.stdout
 
 
-def test_a_recipient_is_asked_about(rrdns: Rrdns, config_path: Path) -> None:
+def test_a_recipient_is_checked(rrdns: Rrdns, config_path: Path) -> None:
     with peer_in_a_thread(script(b"220 a\r\n", MX, MX, b"550 who\r\n", MX, b"221 bye\r\n")) as port:
         health = f"health: {{check: rcpt, recipient: a@customer.test, port: {port}}}\n"
         config_path.write_text(health + config_path.read_text())

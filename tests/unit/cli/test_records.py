@@ -6,7 +6,7 @@ from pathlib import Path
 from support.stages.verbs import Rrdns
 
 
-def test_zone_lines_are_those_of_the_domains_profile_by_preference(rrdns: Rrdns) -> None:
+def test_zone_lines_follow_the_domains_profile_by_preference(rrdns: Rrdns) -> None:
     result = rrdns("records", "customer.test")
     assert result.stderr == ""
     assert result.stdout == (
@@ -45,7 +45,7 @@ def test_an_unknown_domain_gets_the_first_profile_and_says_so(rrdns: Rrdns) -> N
     )
 
 
-def test_a_website_is_told(rrdns: Rrdns) -> None:
+def test_a_website_is_reported(rrdns: Rrdns) -> None:
     told = rrdns("records", "www.customer.test").stderr.splitlines()[0]
     assert (
         told == "warning: www.customer.test looks like a website; the mail domain is probably"

@@ -84,7 +84,7 @@ def test_watch_goes_on_until_the_server_ends(
     assert result.stdout.count("generation") == 2
 
 
-def test_reload_tells_that_it_was_done(rrdns: Rrdns, stub: ControlStub) -> None:
+def test_reload_reports_success(rrdns: Rrdns, stub: ControlStub) -> None:
     changes = ["nodes: added server3", "domains: 1 added (new.test)"]
     stub.replies["POST", "/api/v1/reload"] = (200, {"ok": True, "changes": changes})
     result = rrdns("reload")
@@ -118,7 +118,7 @@ def test_an_unexpected_reply_is_reported(rrdns: Rrdns, stub: ControlStub, comman
 
 
 @pytest.mark.parametrize("command", ["status", "reload"])
-def test_no_server_is_told_in_one_line_with_how_to_start_it(
+def test_no_server_is_reported_in_one_line_with_how_to_start_it(
     rrdns: Rrdns, config_path: Path, command: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     # If the rrdns package is installed on the test machine, the message would suggest systemctl.

@@ -66,7 +66,7 @@ def _row(text: str, word: str) -> list[str]:
     return [cell for cell in line.split("  ") if cell.strip()]
 
 
-def test_what_is_wrong_with_the_server_itself_comes_first() -> None:
+def test_server_faults_come_first() -> None:
     text = _text(nodes=[_node()], hosts=[_host()], troubles=["the key of example.com is gone"])
     assert text.splitlines()[1] == "  the key of example.com is gone"
 
@@ -95,7 +95,7 @@ def test_a_narrow_terminal_cuts_only_the_last_result() -> None:
     assert line.rstrip().endswith("…")
 
 
-def test_the_leads_are_those_of_the_last_minutes() -> None:
+def test_first_address_counts_cover_the_last_minutes() -> None:
     text = _text(nodes=[_node()], hosts=[_host(recent_leads={"192.0.2.11": 0, "192.0.2.21": 5})])
     assert "192.0.2.11 (0 %), 192.0.2.21 (100 %)" in text
     text = _text(nodes=[_node()], hosts=[_host(recent_leads={"192.0.2.11": 0, "192.0.2.21": 0})])
@@ -121,7 +121,7 @@ def test_a_node_that_was_never_probed() -> None:
     assert "not probed yet" in text
 
 
-def test_an_override_is_told_with_its_end_and_its_reason() -> None:
+def test_an_override_is_shown_with_its_end_and_its_reason() -> None:
     override = {
         "role": None, "state": "down", "since": NOW - 600, "until": NOW + 7200,
         "reason": "new disks",
@@ -186,7 +186,7 @@ def _many(count: int) -> dict[str, Any]:
     }
 
 
-def test_a_screen_has_those_in_trouble_first_and_tells_how_many_more() -> None:
+def test_a_screen_lists_unhealthy_nodes_first_and_counts_the_rest() -> None:
     document = _many(5000)
     document["nodes"][4000] |= {"state": "down", "in_rotation": False}
     document["nodes"][4500]["override"] = {"role": None}
@@ -201,7 +201,7 @@ def test_a_screen_has_those_in_trouble_first_and_tells_how_many_more() -> None:
     assert len(lines) <= 30
 
 
-def test_a_screen_has_room_for_what_a_cluster_and_secondaries_add() -> None:
+def test_a_screen_has_room_for_cluster_and_secondary_lines() -> None:
     document = _many(5000)
     members = [{"name": f"ns{number}", "since": NOW, "version": "0.2.0"} for number in (1, 2, 3)]
     troubles = ["this server is alone", "another server is also called ns1"]
@@ -243,7 +243,7 @@ def test_no_terminal_is_too_narrow(width: int) -> None:
     assert "ready" in text
 
 
-def test_colours_are_for_terminals_and_not_for_those_who_want_none(
+def test_colours_are_only_for_terminals_and_can_be_disabled(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     monkeypatch.setenv("TERM", "xterm")

@@ -81,13 +81,13 @@ BOTH = "server2: {primary: 192.0.2.21, secondary: 192.0.2.22}"
         ("{a: {one: 192.0.2.11}}", "{mx1: {addresses: 192.0.2.12}}", []),
     ],
 )
-def test_nodes_that_no_host_answers_with_are_told(
+def test_nodes_that_no_host_uses_are_reported(
     tmp_path: Path, nodes: str, hosts: str, said: list[str]
 ) -> None:
     assert _advice(tmp_path, nodes, hosts) == said
 
 
-def test_a_role_that_nobody_has_yet_may_stand_first(tmp_path: Path) -> None:
+def test_a_role_that_no_node_has_yet_may_come_first(tmp_path: Path) -> None:
     assert _advice(tmp_path, "{a: {one: 192.0.2.1}}", "{mx1: {role: [two, one]}}") == []
 
 
@@ -99,13 +99,15 @@ def test_a_role_that_nobody_has_yet_may_stand_first(tmp_path: Path) -> None:
         ("3000s", None),
     ],
 )
-def test_milliseconds_without_a_unit_are_told(tmp_path: Path, value: str, said: str | None) -> None:
+def test_milliseconds_without_a_unit_are_reported(
+    tmp_path: Path, value: str, said: str | None
+) -> None:
     rest = f"health: {{interval: {value}, port: 2525}}\n"
     found = _advice(tmp_path, f"{{{BOTH}}}", rest=rest)
     assert found == ([] if said is None else [f"health.interval: {said}"])
 
 
-def test_addresses_left_from_an_example_are_told_among_real_ones(tmp_path: Path) -> None:
+def test_addresses_left_from_an_example_are_reported_among_real_ones(tmp_path: Path) -> None:
     nodes = "{a: {primary: 11.0.0.1, secondary: 11.0.0.2}}"
     words = "(reserved for documentation by RFC 5737 and RFC 3849)"
     assert _advice(tmp_path, nodes) == [
@@ -130,7 +132,7 @@ def test_addresses_left_from_an_example_are_told_among_real_ones(tmp_path: Path)
         ("we use mx", False),
     ],
 )
-def test_spf_by_mx_is_told(tmp_path: Path, text: str, told: bool) -> None:
+def test_spf_by_mx_is_reported(tmp_path: Path, text: str, told: bool) -> None:
     records = f'records: {{"": [{{type: TXT, values: ["{text}"]}}]}}'
     rest = (
         "profiles: {default: {nameservers: [ns1.example.com], mx: [10 mx1.example.com],"

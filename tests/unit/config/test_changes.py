@@ -191,7 +191,7 @@ def test_every_setting_of_the_server_is_live_or_waits_for_a_restart() -> None:
     assert needs_restart(one, two) == ["control"]
 
 
-def test_whole_zones_are_told_where_they_say_something_else(tmp_path: Path) -> None:
+def test_hosted_zones_are_reported_if_their_records_differ(tmp_path: Path) -> None:
     soa = "@ 60 IN SOA ns.panel.test. root.panel.test. {} 7200 900 1209600 300\n"
 
     def loaded(serial: int, address: str) -> Config:

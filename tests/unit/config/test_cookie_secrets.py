@@ -44,7 +44,7 @@ def test_a_secret_a_line(tmp_path: Path, text: bytes, secrets: tuple[bytes, ...]
     [FIRST.hex()[:-1], FIRST.hex() + "0", "g" * 32, "0x" + FIRST.hex(), "\u0660" * 32,
      FIRST.hex() + " " + SECOND.hex()],
 )  # fmt: skip
-def test_a_bad_line_is_told_by_its_number_and_nothing_of_it(
+def test_a_bad_line_is_reported_by_number_without_its_content(
     tmp_path: Path, line: str, caplog: pytest.LogCaptureFixture
 ) -> None:
     with caplog.at_level(logging.DEBUG), pytest.raises(ConfigError) as caught:
@@ -67,7 +67,7 @@ def test_a_file_that_is_not_there_is_an_error(tmp_path: Path) -> None:
         secrets_of(tmp_path, None)
 
 
-def test_secrets_are_not_in_what_is_printed_of_a_configuration(tmp_path: Path) -> None:
+def test_a_printed_configuration_has_no_secrets(tmp_path: Path) -> None:
     secrets_of(tmp_path, FIRST.hex().encode())
     config = load(tmp_path / "rrdns.yaml").config
     assert FIRST.hex() not in repr(config)

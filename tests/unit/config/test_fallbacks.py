@@ -70,7 +70,7 @@ def test_a_missing_host_may_be_in_a_zone_that_was_left_out() -> None:
     assert check(("zones",), a="b 192.0.2.1") == []
 
 
-def test_a_cycle_is_told_once_and_not_for_hosts_that_lead_to_it() -> None:
+def test_a_cycle_is_reported_once_and_not_for_hosts_that_lead_to_it() -> None:
     (told,) = check(a="b 192.0.2.1", b="c 192.0.2.2", c="b 192.0.2.3")
     names = [to_text(from_text(f"{label}.example.com.")) for label in "bc"]
     assert told == (

@@ -65,7 +65,7 @@ def test_a_value_that_is_no_name_in_a_profile(written: str, expected: str) -> No
         hostnames.from_value(written, None)
 
 
-def test_what_spf_includes() -> None:
+def test_spf_include_names() -> None:
     name = from_text("spf.example.com.")
     assert hostnames.spf_include(text("include:spf.example.com")) == name
     assert hostnames.spf_include(text("spf.example.com")) == name

@@ -27,7 +27,7 @@ def test_mail_hosts_are_the_exchanges_here_by_preference() -> None:
     assert [to_text(name).split(".")[0] for name in mail_hosts([zone])] == ["c", "a", "b"]
 
 
-def test_what_nodes_cannot_have_or_is_delegated_is_no_host() -> None:
+def test_unsuitable_or_delegated_names_do_not_become_hosts() -> None:
     zone = imported_zone(
         "@ MX 1 a\n@ MX 2 b\n@ MX 3 mx.sub\n@ MX 4 c\n@ MX 5 mx.sub.other.test.\n"
         "a A 0.0.0.0\nb AAAA ::ffff:192.0.2.1\nc A 192.0.2.1\nsub NS mx.sub\nmx.sub A 192.0.2.2\n"

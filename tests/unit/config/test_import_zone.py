@@ -125,7 +125,7 @@ def test_both_families_of_a_host_are_paired(tmp_path: Path) -> None:
         ),
     ],
 )
-def test_what_cannot_be_paired_becomes_a_node_an_address(
+def test_unpaired_addresses_become_one_node_each(
     tmp_path: Path, addresses: dict[str, list[str]], nodes: dict[str, dict[str, list[str]]]
 ) -> None:
     text = "".join(
@@ -183,7 +183,7 @@ def test_the_soa_may_have_any_names(tmp_path: Path, soa: str, written: str) -> N
     assert made.ttl_seconds == wanted.ttl_seconds
 
 
-def test_values_keep_their_octets(tmp_path: Path) -> None:
+def test_values_keep_their_bytes(tmp_path: Path) -> None:
     text = (
         "@ MX 10 mx1\nmx1 A 192.0.2.1\n_ipp._tcp PTR Color\\032Printer._ipp._tcp\n"
         "www CNAME Web.Example.NET.\nsrv SRV 0 0 631 Host1\nmail MX 65 Mx1\n"
@@ -197,7 +197,7 @@ def test_values_keep_their_octets(tmp_path: Path) -> None:
                 assert rrsets[owner.removesuffix(APEX)][rrtype].rdatas == rrset.rdatas
 
 
-def test_what_no_configuration_can_hold_is_written_as_it_is() -> None:
+def test_unsupported_values_are_written_unchanged() -> None:
     text = configuration([imported_zone(HEAD + "a PTR 192.0.2.1.\n")], [], rdata_text)
     assert 'values: ["192.0.2.1."]' in text
 
@@ -227,7 +227,7 @@ def test_name_servers_keep_their_addresses_and_ttls(tmp_path: Path) -> None:
     assert b"\x03mx1" not in rrsets
 
 
-def test_texts_keep_their_chunks_and_octets(tmp_path: Path) -> None:
+def test_texts_keep_their_chunks_and_bytes(tmp_path: Path) -> None:
     text = (
         '@ MX 10 mx1\nmx1 A 192.0.2.1\na TXT "plain; text"\nb TXT "one" "two"\n'
         'c TXT "quo\\"te"\nd TXT "back\\\\slash"\ne TXT "\\200"\nf SPF "v=spf1 -all"\ng TXT ""\n'

@@ -47,7 +47,7 @@ TWO_SERVERS = "@ NS ns2.other.test.\n"
         ("other.test.", OUTSIDE),
     ],
 )
-def test_what_an_address_query_finds(name: str, found: str) -> None:
+def test_address_query_classification(name: str, found: str) -> None:
     profile = Profile("default", contents("www A 192.0.2.2", "customer.test."))
     zones = {APEX: contents(NAMES, "example.com.", HOSTS)}
     assert (
@@ -56,7 +56,7 @@ def test_what_an_address_query_finds(name: str, found: str) -> None:
     )
 
 
-def test_a_whole_zone_is_looked_into() -> None:
+def test_a_hosted_zone_is_searched() -> None:
     shop = from_text("shop.test.")
     world = ServedNames({}, {}, {shop: Zone(shop, contents("www A 192.0.2.2", "shop.test."))})
     assert world.classify(from_text("www.shop.test.")) == ADDRESS
@@ -64,7 +64,7 @@ def test_a_whole_zone_is_looked_into() -> None:
     assert from_text("www.shop.test.") not in world
 
 
-def test_what_is_not_known_of_a_customers_zone_is_no_error() -> None:
+def test_unknown_names_in_a_customers_zone_are_not_errors() -> None:
     shop, listed = from_text("shop.test."), from_text("listed.test.")
     partial = replace(contents("www CNAME a", "shop.test."), is_partial=True)
     profile = Profile("default", contents("www CNAME a", "listed.test."))
@@ -112,7 +112,7 @@ ONE_MX = "warning: fewer than two MX hosts: mail waits while this one is down"
 ONE_NS = "warning: there is only one name server: while it is down, these names do not resolve"
 
 
-def test_single_ones_are_told_unless_others_may_have_been_left_out() -> None:
+def test_single_ones_are_reported_unless_others_may_have_been_left_out() -> None:
     assert findings("@ MX 10 mx1.example.com.\n") == [ONE_MX, ONE_NS]
     assert findings("@ MX 10 mx1.example.com.\n", failed=True) == []
 

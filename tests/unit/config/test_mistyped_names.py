@@ -74,7 +74,7 @@ def test_a_target_is_the_name_of_a_host(records: str, message: str | None) -> No
         ),
     ],
 )
-def test_what_was_meant_is_told(text: str, messages: list[str]) -> None:
+def test_the_intended_name_is_suggested(text: str, messages: list[str]) -> None:
     assert told(text) == messages
 
 

@@ -115,7 +115,7 @@ zones:
 """
 
 
-def test_tls_asks_for_the_first_host_that_answers_with_an_address(tmp_path: Path) -> None:
+def test_tls_uses_the_name_of_the_first_host_with_the_address(tmp_path: Path) -> None:
     config = load_text(tmp_path, NAMED)
     names = {
         target.address: target.server_name
@@ -173,7 +173,7 @@ def test_a_target_has_the_tlsa_records_of_all_its_hosts(tmp_path: Path) -> None:
     assert config.nodes[0].roles["primary"] == (found["192.0.2.11"],)
 
 
-def test_a_requirement_that_no_check_can_see_is_told(tmp_path: Path) -> None:
+def test_a_requirement_that_no_check_can_see_is_reported(tmp_path: Path) -> None:
     path = tmp_path / "rrdns.yaml"
     path.write_text(PUBLISHED)
     told = [str(each) for each in load(str(path)).problems if "dane" in str(each)]

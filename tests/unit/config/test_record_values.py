@@ -40,7 +40,7 @@ def test_every_octodns_record_becomes_its_rdata() -> None:
         ("caf\xe9 \u2013 open\n", "caf\\195\\169 \\226\\128\\147 open"),
     ],
 )
-def test_what_machines_read_is_ascii(written: str, read: str) -> None:
+def test_machine_readable_values_are_ascii(written: str, read: str) -> None:
     assert presentation("TXT", Scalar(written, "str"), None) == f'"{read}"'
 
 

@@ -25,7 +25,7 @@ def test_only_errors_make_it_fail() -> None:
     assert said(report) == ["info: noted", "warning: odd", "error: wrong"]
 
 
-def test_what_may_be_in_a_part_that_was_left_out_is_not_missing() -> None:
+def test_an_item_in_an_omitted_section_is_not_reported_as_missing() -> None:
     report = make_report(TEXT, unsure=["nodes"])
     report.error(report.at("zones"), "no such node", needs=["zones", "nodes"])
     report.warning(report.at("zones"), "no such node", needs=["nodes"])

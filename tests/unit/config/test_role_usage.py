@@ -68,7 +68,7 @@ def test_a_role_that_no_host_uses(unused: Node, expected: str) -> None:
     assert told[0] == f"warning: {expected}"
 
 
-def test_a_role_beside_one_that_is_preferred_is_told_once_for_all_nodes() -> None:
+def test_a_role_shadowed_by_a_preferred_one_is_reported_once_for_all_nodes() -> None:
     nodes = [node(name, "first", "second") for name in ("one", "two", "three")]
     told = findings(nodes, "{mx: {role: [first, second]}}", mx="one/first two/first three/first")
     reason = "no host uses the role second: the hosts prefer another role of this node"

@@ -55,7 +55,7 @@ def test_durations(source: str, seconds: float) -> None:
         "{}",
     ],
 )
-def test_what_is_no_duration(source: str) -> None:
+def test_invalid_durations(source: str) -> None:
     with pytest.raises(ValueError, match="must be a duration such as 500ms, 5s, 2m, 1h or 1d"):
         scalars.duration(0.001, math.inf)(_scalar(source))
 
@@ -64,7 +64,7 @@ def test_what_is_no_duration(source: str) -> None:
     ("seconds", "text"),
     [(86400, "1d"), (5400, "90m"), (3600, "1h"), (61, "61s"), (0.001, "1ms"), (1.5, "1500ms")],
 )
-def test_durations_are_told_as_they_are_written(seconds: float, text: str) -> None:
+def test_durations_are_shown_as_written(seconds: float, text: str) -> None:
     assert scalars.duration_text(seconds) == text
 
 
@@ -76,7 +76,7 @@ def test_whole_numbers(source: str, value: int) -> None:
 @pytest.mark.parametrize(
     "source", ["11", "9" * 30, "1.0", "1e1", '"3"', "010", "0x1", "0b1", "1_0", "1:30", "yes", ""]
 )
-def test_what_is_no_whole_number_in_range(source: str) -> None:
+def test_invalid_or_out_of_range_integers(source: str) -> None:
     with pytest.raises(ValueError, match="must be a whole number from -5 to 10"):
         scalars.whole_number(-5, 10)(_scalar(source))
 
@@ -115,23 +115,23 @@ READERS: list[Reader] = [
     ("value", "words"),
     [(None, "it is empty"), ({}, "not a mapping"), ([], "not a list"), (InvalidValue(), "^$")],
 )
-def test_every_reader_refuses_what_is_no_scalar(reader: Reader, value: Tree, words: str) -> None:
+def test_every_reader_rejects_non_scalars(reader: Reader, value: Tree, words: str) -> None:
     with pytest.raises(ValueError, match=words):
         reader(value)
 
 
-def test_a_long_value_is_told_in_short() -> None:
+def test_a_long_value_is_abbreviated() -> None:
     assert len(scalars.shown("x" * 1000)) < 70
     assert scalars.shown("a\nb") == r"'a\nb'"
 
 
 @pytest.mark.parametrize("source", ["bad name", "-a", "a/b", '""', "a."])
-def test_what_is_no_word(source: str) -> None:
+def test_invalid_keywords(source: str) -> None:
     with pytest.raises(ValueError, match="is not a valid name"):
         scalars.word(_scalar(source))
 
 
-def test_a_path_is_told_as_in_the_file() -> None:
+def test_a_path_is_shown_as_in_the_file() -> None:
     path = ("zones", "example.com", "hosts", "", "addresses", 0)
     assert path_text(path) == 'zones.example.com.hosts."".addresses[0]'
     assert path_text(("nodes", "a\nb")) == r'nodes."a\nb"'
@@ -170,6 +170,6 @@ def test_min_healthy(source: str, expected: MinHealthy) -> None:
 
 
 @pytest.mark.parametrize("source", ["-1", "1001", "1.5", "101%", "050%", "5 %", "half", '"3"'])
-def test_what_is_no_min_healthy(source: str) -> None:
+def test_invalid_min_healthy_values(source: str) -> None:
     with pytest.raises(ValueError, match="must be a number of addresses"):
         scalars.min_healthy(_scalar(source))

@@ -33,7 +33,7 @@ def test_values_and_defaults_are_attributes() -> None:
     assert set(Outer.model_fields) == {"names", "inner", "parts"}
 
 
-def test_all_errors_are_told_with_their_places() -> None:
+def test_all_errors_are_reported_with_their_places() -> None:
     tree = {"names": "a", "inner": {"size": "big", "color": 1}, "parts": {"a": [{}, 3], "b": 4}}
     with pytest.raises(ValidationError) as caught:
         Outer.model_validate(tree)

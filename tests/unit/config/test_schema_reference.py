@@ -149,7 +149,7 @@ def test_the_page_has_all_tables() -> None:
     }
 
 
-def test_the_defaults_are_what_the_page_says() -> None:
+def test_the_defaults_match_the_reference() -> None:
     assert wrong(ROWS, _check_default) == {}
 
 
@@ -190,7 +190,7 @@ def _check_null(row: Row) -> None:
         assert not accepts(row, "null")
 
 
-def test_the_types_are_what_the_page_says() -> None:
+def test_the_types_match_the_reference() -> None:
     assert wrong(ROWS, _check_type) == {}
 
 

@@ -10,7 +10,7 @@ from rrdns.config.sizes import byte_size
     ("text", "wanted"),
     [("2048", 2048), ("1KiB", 1024), ("256MiB", 256 << 20), ("1GiB", 1 << 30)],
 )
-def test_a_size_is_octets(text: str, wanted: int) -> None:
+def test_a_size_is_in_bytes(text: str, wanted: int) -> None:
     assert byte_size(1024, 1 << 30)(Scalar(text, "str")) == wanted
 
 

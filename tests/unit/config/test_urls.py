@@ -31,7 +31,7 @@ from rrdns.config.document import Scalar
         ("https://panel.example/api/a@b:c?key=top", "https://panel.example/api/a@b:c", False),
     ],
 )
-def test_what_is_shown_has_no_secret(url: str, shown: str, password: bool) -> None:
+def test_a_displayed_url_has_no_secret(url: str, shown: str, password: bool) -> None:
     read = urls.page if url.startswith("https") else urls.database
     assert read(Scalar(url, "str")) == url
     assert urls.shown(url) == shown

@@ -25,7 +25,7 @@ ZONE = "  z: {nameservers: {ns.test.: []}}\n"
         ("alerts: {url: chat.example}\n", "alerts.url", "must be a URL such as"),
     ],
 )
-def test_a_finding_has_its_place_and_says_what_to_do(text: str, path: str, message: str) -> None:
+def test_a_finding_has_a_position_and_a_remedy(text: str, path: str, message: str) -> None:
     (problem,) = check("rrdns.yaml", text).problems
     assert problem.path == path
     assert problem.message.startswith(message)
@@ -48,7 +48,7 @@ def test_parts_without_an_error_are_kept() -> None:
     assert checked.unsure == {"limits", "zones"}
 
 
-def test_keys_beside_a_missing_one_are_checked() -> None:
+def test_the_siblings_of_a_missing_key_are_checked() -> None:
     text = "profiles: {p: {nameservers: [ns.test.], ttl: never}}\n"
     paths = [problem.path for problem in check("rrdns.yaml", text).problems]
     assert sorted(paths) == ["profiles.p", "profiles.p.ttl"]

@@ -91,6 +91,6 @@ def test_an_item_needs_a_plain_dash_and_a_blank(dash):
         ("2001:db8::11/64", "2001:db8::11"),
     ],
 )
-def test_what_stands_around_an_address_is_told(written, address):
+def test_stray_characters_around_an_address_are_reported(written, address):
     (problem,) = check("rrdns.yaml", GOOD.replace("192.0.2.21", written)).problems
     assert problem.message.endswith(f" is not an IP address: write {address}")

@@ -74,7 +74,7 @@ def test_it_ends_with_its_standard_input(smtp_node: SmtpNode) -> None:
     assert process.wait(10) == 0
 
 
-def test_a_busy_port_is_told_in_one_line() -> None:
+def test_a_busy_port_is_reported_in_one_line() -> None:
     with socket.create_server((NODE_ADDRESSES[0], free_port(NODE_ADDRESSES[0]))) as owner:
         port = owner.getsockname()[1]
         with start_node("server1", str(port), *NODE_ADDRESSES) as process:

@@ -55,7 +55,7 @@ def test_the_trust_anchor_is_the_key_of_the_zone(tmp_path: Path) -> None:
     assert (tmp_path / "trust-anchor").read_text() == anchor
 
 
-def test_a_taken_port_for_http_is_told() -> None:
+def test_a_taken_port_for_http_is_reported() -> None:
     with socket.create_server(("127.0.0.1", free_port())) as owner:
         port = owner.getsockname()[1]
         with pytest.raises(StartError, match=f"cannot serve HTTP on 127.0.0.1:{port}: Address"):

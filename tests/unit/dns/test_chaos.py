@@ -40,13 +40,13 @@ def texts(reply: Reply) -> list[bytes]:
 
 
 @pytest.mark.parametrize("name", [*NAMES, "status.rrdns.", "other.bind.", "."])
-def test_nothing_is_told_unasked(world: Snapshot, name: str) -> None:
+def test_nothing_is_disclosed_by_default(world: Snapshot, name: str) -> None:
     assert ask(world, name) == Reply(REFUSED)
 
 
 @pytest.mark.parametrize("rrtype", [TXT, ANY])
 @pytest.mark.parametrize("name", NAMES)
-def test_what_is_configured_is_told(world: Snapshot, name: str, rrtype: int) -> None:
+def test_configured_values_are_returned(world: Snapshot, name: str, rrtype: int) -> None:
     told = dataclasses.replace(world, identity=b"node", version=b"1.0")
     expected = b"\4node" if name in NAMES[:2] else b"\x031.0"
     reply = ask(told, name, rrtype)
@@ -68,7 +68,7 @@ def test_long_texts_are_several_strings(world: Snapshot, octets: int, lengths: l
 
 
 @pytest.mark.parametrize("asker", [NEAR, NEAR6])
-def test_states_are_told_to_this_machine(world: Snapshot, asker: Asker) -> None:
+def test_states_are_returned_to_loopback(world: Snapshot, asker: Asker) -> None:
     found = texts(ask(world, "status.rrdns.", asker=asker))
     assert sorted(found) == [
         b"\x1anode0/primary 192.0.2.1 up",
@@ -86,7 +86,7 @@ def test_states_are_told_to_this_machine(world: Snapshot, asker: Asker) -> None:
         ),
     ],
 )
-def test_overrides_are_told_beside_the_states(
+def test_overrides_are_returned_with_the_states(
     world: Snapshot, override: Override, words: bytes
 ) -> None:
     key = (from_text("mx1.test."), A)
@@ -100,11 +100,11 @@ def test_overrides_are_told_beside_the_states(
 
 
 @pytest.mark.parametrize("asker", [FAR, FAR6])
-def test_states_are_told_to_nobody_else(world: Snapshot, asker: Asker) -> None:
+def test_states_are_hidden_from_other_clients(world: Snapshot, asker: Asker) -> None:
     assert ask(world, "status.rrdns.", asker=asker) == Reply(REFUSED)
 
 
-def test_states_are_told_to_nobody_where_loopback_is_not_trusted(world: Snapshot) -> None:
+def test_states_are_hidden_if_loopback_is_not_trusted(world: Snapshot) -> None:
     behind_a_forwarder = dataclasses.replace(world, exposes_states=False)
     assert ask(behind_a_forwarder, "status.rrdns.", asker=NEAR) == Reply(REFUSED)
 

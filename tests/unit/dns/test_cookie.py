@@ -53,7 +53,7 @@ def test_a_cookie_lives_for_an_hour_and_five_minutes_of_skew(seconds: int, valid
     assert is_valid(MADE, CLIENT_4, NOW + seconds, [SECRET]) is valid
 
 
-def test_what_is_no_cookie_of_ours() -> None:
+def test_foreign_or_invalid_cookies() -> None:
     assert not is_valid(COOKIE, CLIENT_4, NOW, [SECRET])
     assert not is_valid(MADE[:-1], CLIENT_4, NOW, [SECRET])
     assert not is_valid(MADE, CLIENT_6, NOW, [SECRET])

@@ -35,7 +35,7 @@ def world() -> Snapshot:
     )
 
 
-def test_a_whole_zone_shows_what_its_owner_wrote(world: Snapshot) -> None:
+def test_a_hosted_zone_shows_its_owners_records(world: Snapshot) -> None:
     apex = from_text("zone.test.")
     mx = RRset(MX, 60, (b"\0\x0a" + from_text("mail.zone.test."),))
     zone = dataclasses.replace(
@@ -119,14 +119,14 @@ def test_the_lines(world: Snapshot, name: str, rrtype: str, lines: list[str]) ->
 
 
 @pytest.mark.parametrize("rrtype", ["A", "ANY"])
-def test_the_host_at_the_end_of_a_chain_is_told(world: Snapshot, rrtype: str) -> None:
+def test_the_host_at_the_end_of_a_chain_is_shown(world: Snapshot, rrtype: str) -> None:
     found = tell(world, "alias.zone.test." if rrtype == "A" else "mx1.zone.test.", rrtype)
     assert found.host is not None
     assert found.host.host == "mx1.zone.test."
     assert [entry.address for entry in found.host.addresses] == ["192.0.2.1", "192.0.2.2"]
 
 
-def test_trouble_is_told(world: Snapshot) -> None:
+def test_problems_are_shown(world: Snapshot) -> None:
     key = (from_text("mx1.zone.test."), A)
     whole = world.answers[key]
     one, two = whole.selection.choices
@@ -218,7 +218,7 @@ zones:
         ]),
     ],
 )  # fmt: skip
-def test_tiers_weights_overrides_and_the_fallback_are_told(
+def test_tiers_weights_overrides_and_the_fallback_are_shown(
     name: str, down: set[str], overrides: Overrides, lines: list[str]
 ) -> None:
     config = configure(LAYERS)
@@ -228,7 +228,7 @@ def test_tiers_weights_overrides_and_the_fallback_are_told(
     assert told.lines()[2 + len(lines)] == "answer:"
 
 
-def test_how_many_are_answered_at_a_time_and_whose_they_are_is_told() -> None:
+def test_the_answer_size_and_the_nodes_of_addresses_are_shown() -> None:
     config = configure(LAYERS)
     told = tell(make_snapshot(config, {}), "mx1.example.com.", "A")
     assert told.lines()[2] == "host: mx1.example.com. ipv4 (weighted, 2 of 3 per response)"

@@ -109,7 +109,7 @@ def test_names_below_are_redirected(
     assert _answer(outcome) == answer
 
 
-def test_what_a_redirection_leads_to_decides(snapshot: Snapshot) -> None:
+def test_the_target_of_a_redirection_decides(snapshot: Snapshot) -> None:
     outcome = _lookup(snapshot, "nothere.old.example.com.", "A")
     assert outcome.kind is Kind.NXDOMAIN
     assert [record.rrtype for record in outcome.answer] == [39, 5]
@@ -144,7 +144,7 @@ def test_too_long_a_name_is_yxdomain(snapshot: Snapshot) -> None:
 )
 @pytest.mark.parametrize("rrtype", ["A", "TXT", "DNAME", "CNAME", "ANY"])
 @pytest.mark.untraced
-def test_the_table_says_what_the_responder_says(
+def test_the_table_matches_the_responder(
     make_executor: Maker, snapshot: Snapshot, table: Table, name: str, rrtype: str
 ) -> None:
     executor = make_executor(table)

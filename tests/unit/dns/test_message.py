@@ -176,7 +176,7 @@ def test_an_opt_answers_an_opt(edns: Edns | None) -> None:
         assert [option.otype for option in message.options] == [15]
 
 
-def test_badvers_is_told_by_opt_and_header() -> None:
+def test_badvers_is_encoded_in_opt_and_header() -> None:
     asked = query(edns=EDNS)
     reply = Reply(BADVERS)
     wire = finish(asked, reply, encoded(reply, asked), limit=512, udp_payload=1232, options=b"")

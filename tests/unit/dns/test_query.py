@@ -22,7 +22,7 @@ def read(body: bytes, counts: tuple[int, int, int, int] = (1, 0, 0, 0), flags: i
     return query
 
 
-def test_what_an_ordinary_query_says() -> None:
+def test_the_fields_of_an_ordinary_query() -> None:
     assert read(QUESTION + opt(4096, flags=0x8000, options=b"\0\3\0\0\0\x0a\0\x08cccccccc"),
                 (1, 0, 0, 1), 0x0100) == Query(
         ident=7,
@@ -37,7 +37,7 @@ def test_what_an_ordinary_query_says() -> None:
 
 
 @pytest.mark.parametrize("octets", range(12))
-def test_under_twelve_octets_is_no_query(octets: int) -> None:
+def test_under_twelve_bytes_is_not_a_query(octets: int) -> None:
     assert scan(message(QUESTION)[:octets]) is None
 
 
@@ -217,7 +217,7 @@ def test_a_signature_elsewhere_is_malformed(body: bytes, counts: tuple[int, int,
     assert find_tsig(message(QUESTION + body, counts=counts)) is None
 
 
-def test_no_signature_is_found_in_what_is_no_message() -> None:
+def test_no_signature_is_found_in_a_malformed_message() -> None:
     assert find_tsig(b"short") is None
     assert find_tsig(message(b"\3ab")) is None
 

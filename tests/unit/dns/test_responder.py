@@ -89,7 +89,7 @@ def test_the_opcode_comes_first(world: Snapshot, opcode: int, rcode: int) -> Non
 
 
 @pytest.mark.parametrize("error", [FORMERR, BADVERS])
-def test_then_what_the_scanner_found(world: Snapshot, error: int) -> None:
+def test_errors_from_the_scanner_come_next(world: Snapshot, error: int) -> None:
     assert answer(query("www.test.", 249, 3, error=error), world, NOBODY, still).rcode == error
 
 
@@ -152,7 +152,7 @@ def test_without_a_question_there_is_nothing_to_say(world: Snapshot) -> None:
     assert reply[:12] == struct.pack("!6H", 1, 0x8000, 0, 0, 0, 1)
 
 
-def test_class_ch_tells_of_the_server(world: Snapshot) -> None:
+def test_class_ch_describes_the_server(world: Snapshot) -> None:
     named = dataclasses.replace(world, identity=b"node")
     assert answer(query("id.server.", TXT, 3), named, NOBODY, still).answer[0].rdata == b"\4node"
     # The class is checked before the type, so AXFR in class CH is not treated as a zone transfer.

@@ -141,7 +141,7 @@ def test_a_client_trusts_nothing_else() -> None:
     assert client.verify(plain, NOW) is None, "a hundred unsigned ones in a row"
 
 
-def test_a_wrong_secret_is_told_without_a_signature() -> None:
+def test_a_wrong_secret_is_reported_without_a_signature() -> None:
     query, packet = asked(TsigKey(KEY.name, KEY.algorithm, b"x" * 32))
     found = checked(packet)
     assert found is not None
@@ -156,7 +156,7 @@ def test_a_wrong_secret_is_told_without_a_signature() -> None:
     [TsigKey(KEY.name, "hmac-sha512", SECRET), None],
     ids=["another algorithm", "another name"],
 )
-def test_an_unknown_key_is_told_without_a_signature(key: TsigKey | None) -> None:
+def test_an_unknown_key_is_reported_without_a_signature(key: TsigKey | None) -> None:
     query = dns.message.make_query("example.com", "SOA")
     name = "fleet" if key else "unknown"
     query.use_tsig(dns.tsig.Key(name, SECRET, "hmac-sha512" if key else "hmac-sha256"))
@@ -175,7 +175,7 @@ def test_clocks_may_differ_by_five_minutes(late: int, error: int) -> None:
     assert found.error == error
 
 
-def test_a_wrong_time_is_told_with_a_signature_and_our_own_time() -> None:
+def test_a_wrong_time_is_reported_with_a_signature_and_our_own_time() -> None:
     query, packet = asked()
     found = checked(packet, time.time() + 1000)
     assert found is not None
@@ -246,7 +246,7 @@ def test_malformed_records(record: bytes) -> None:
     assert checked(packet) is None
 
 
-def test_the_original_id_is_what_was_signed() -> None:
+def test_the_signature_covers_the_original_id() -> None:
     _, packet = asked()
     forwarded = b"\x12\x34" + packet[2:]
     found = checked(forwarded)

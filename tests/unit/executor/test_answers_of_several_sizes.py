@@ -29,7 +29,7 @@ CLIENT = bytes([192, 0, 2, 99])
 
 @pytest.mark.parametrize("signatures", [0, 1])
 @pytest.mark.parametrize(("dead", "sizes"), [(0, [1, 2, 2, 2, 2]), (1, [1, 1, 2, 2])])
-def test_the_executor_says_what_the_responder_says(make_executor, signatures, dead, sizes):
+def test_the_executor_matches_the_responder(make_executor, signatures, dead, sizes):
     sign = signed if signatures else lambda snapshot: snapshot
     first = sign(make_snapshot(CONFIG, {}))
     healths = {target.key: Health.DOWN for target in targets_of(CONFIG)[3 - dead :]}

@@ -82,7 +82,7 @@ def test_an_opt_is_made_for_the_reply() -> None:
         make_query(b"\3a\0b\4test\0"),
     ],
 )
-def test_what_is_not_plain_is_a_miss(packet: bytes) -> None:
+def test_an_unusual_envelope_is_a_miss(packet: bytes) -> None:
     found = planner()
     end = packet.find(0, 12) + 5
     assert found.make(packet, end, ONE) is None
@@ -123,7 +123,7 @@ def test_a_plan_with_a_cookie_lasts_for_its_minute() -> None:
     assert later.opt != plan.opt
 
 
-def test_another_snapshot_makes_all_anew() -> None:
+def test_another_snapshot_rebuilds_everything() -> None:
     found = planner()
     for tail in (opt(), opt(options=b"\0\3\0\0")):
         found.make(query(tail), END, ONE)

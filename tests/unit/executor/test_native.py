@@ -53,7 +53,7 @@ def without(*ends: str, generation: int = 2, previous: Table = TABLE) -> Table:
 # --- Switching to a new table -----------------------------------------------------------------
 
 
-def test_what_is_offered_waits_until_it_is_looked_for() -> None:
+def test_an_offered_table_waits_until_it_is_polled() -> None:
     executor = executor_of(TABLE)
     executor.offer(without(".11", ".31"))
     leads = [first_address(executor.execute(make_query(MX1), UDP4)) for _ in range(3)]
@@ -65,7 +65,7 @@ def test_what_is_offered_waits_until_it_is_looked_for() -> None:
     assert first_address(executor.execute(make_query(MX1), UDP4)) == TWO
 
 
-def test_leads_are_exact_for_what_the_table_before_answered_after_the_publish() -> None:
+def test_first_address_counts_include_late_answers_of_the_previous_table() -> None:
     executor = executor_of(TABLE)
     executor.execute(make_query(MX1), UDP4)
     executor.offer(without(".21"))
@@ -124,7 +124,7 @@ def test_hosts_that_come_and_go_keep_their_leads() -> None:
     assert +executor.leads() == {(MX1, ONE): 2}
 
 
-def test_a_table_is_freed_when_nobody_executes_it() -> None:
+def test_a_table_is_freed_when_no_executor_uses_it() -> None:
     first = native(TABLE)
     executor = executor_of(first)
     died = weakref.ref(first)
@@ -186,7 +186,7 @@ def test_a_reply_too_large_for_the_buffer_is_a_miss_that_leaves_all_as_it_was() 
         executor = executor_of(TABLE)
 
 
-def test_silence_is_told_from_misses() -> None:
+def test_dropped_queries_are_distinguished_from_misses() -> None:
     from rrdns.executor._native import MISS, RESPONSE, SHORT
 
     executor = executor_of(TABLE)
@@ -217,7 +217,7 @@ def test_packets_of_all_sizes_are_taken_over_tcp() -> None:
 @pytest.mark.parametrize(
     ("slot", "client"), [(4, bytes(4)), (0, b""), (0, bytes(5)), (0, bytes(17))]
 )
-def test_who_asks_has_to_make_sense(slot: int, client: bytes) -> None:
+def test_the_client_argument_is_validated(slot: int, client: bytes) -> None:
     executor = executor_of(TABLE)
     for execute in (
         executor.execute,

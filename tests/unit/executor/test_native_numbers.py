@@ -13,7 +13,7 @@ from rrdns.model.rrtypes import FIRST_META, LAST_META, TYPE_MNEMONICS
 from rrdns.table.table import SLOTS
 
 
-def test_numbers_in_c_are_those_in_python() -> None:
+def test_numbers_in_c_match_python() -> None:
     require_native()
     from rrdns.executor._native import NUMBERS
 

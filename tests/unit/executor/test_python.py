@@ -141,7 +141,7 @@ def test_packets_cut_anywhere_are_misses(make_executor: Maker, warm: bool) -> No
     ],
     ids=lambda packet: packet.hex(),
 )
-def test_what_is_no_ordinary_query_is_a_miss(make_executor: Maker, packet: bytes) -> None:
+def test_an_unusual_query_is_a_miss(make_executor: Maker, packet: bytes) -> None:
     executor = make_executor(TABLE)
     executor.execute(make_query(MX1), UDP4)
     assert executor.execute(packet, UDP4) is None
@@ -161,7 +161,7 @@ def test_the_responder_shares_the_rotation(make_executor: Maker) -> None:
 @given(st.binary(max_size=120))
 @settings(max_examples=100)
 @pytest.mark.untraced
-def test_octets_of_any_kind_raise_nothing(make_executor: Maker, packet: bytes) -> None:
+def test_arbitrary_bytes_raise_nothing(make_executor: Maker, packet: bytes) -> None:
     executor = make_executor(TABLE)
     said = executor.execute(packet, UDP4)
     assert said is None or said == expected(packet, SNAPSHOT)
@@ -203,7 +203,7 @@ def test_a_templated_reply_is_truncated_likewise(make_executor: Maker) -> None:
     assert executor.answered() == {("MX", NOERROR, UDP4): 2}
 
 
-def test_what_no_message_can_hold_is_truncated(make_executor: Maker) -> None:
+def test_an_answer_too_large_for_any_message_is_truncated(make_executor: Maker) -> None:
     snapshot = with_static(texts(260))
     executor = make_executor(compile_table(snapshot, 1))
     packet = make_query("big.example.com.", "TXT")
@@ -235,7 +235,7 @@ def test_what_no_message_can_hold_is_truncated(make_executor: Maker) -> None:
         ("elsewhere.net.", 65300, "other", REFUSED),
     ],
 )
-def test_an_answer_is_counted_by_the_type_that_was_asked(
+def test_an_answer_is_counted_by_query_type(
     make_executor: Maker, name: str | bytes, rrtype: str | int, label: str, code: int
 ) -> None:
     executor = make_executor(TABLE)
@@ -288,7 +288,7 @@ def test_a_new_payload_counts_from_the_publish_on(make_executor: Maker) -> None:
 
 
 @pytest.mark.parametrize("slot", [UDP4, TCP4])
-def test_signed_queries_and_those_below_the_catalog_are_for_the_responder(
+def test_signed_queries_and_catalog_queries_go_to_the_responder(
     make_executor: Maker, slot: int
 ) -> None:
     text = """\

@@ -268,7 +268,7 @@ def test_memory_is_constant(monkeypatch: pytest.MonkeyPatch) -> None:
     assert len(limits._kinds._tags) == PLACES
 
 
-def test_a_prefix_has_an_account_for_all_that_it_asks(kind: str) -> None:
+def test_a_prefix_has_one_account_for_all_its_queries(kind: str) -> None:
     limits = limiter(kind, per_second=100, all_per_second=5)
     names = [f"n{number}.wild.example" for number in range(10)]
     assert sum(passed(limits, 1, name=name, now=1) for name in names) == 5
@@ -277,7 +277,7 @@ def test_a_prefix_has_an_account_for_all_that_it_asks(kind: str) -> None:
     assert sum(passed(limits, 1, name=f"x{n}.wild.example", now=2) for n in range(2000)) <= 5
 
 
-def test_another_table_says_what_names_have_in_common() -> None:
+def test_a_new_table_decides_which_names_share_a_bucket() -> None:
     limits = RateLimiter(TABLE, 2, 0, (), nobody, Counter(), 0)
     names = [f"n{number}.many.example.com" for number in range(10)]
     assert sum(passed(limits, 1, name=name, now=1) for name in names) == 2

@@ -80,7 +80,7 @@ def test_finds_the_wildcard_that_answers(
         ("whole.test.", None),
     ],
 )
-def test_finds_the_wildcard_of_a_whole_zone(
+def test_finds_the_wildcard_of_a_hosted_zone(
     whole: RateLimitKeys, name: str, wildcard: str | None
 ) -> None:
     assert whole.wildcard_of(from_text(name)) == (wildcard and from_text(wildcard))

@@ -57,7 +57,7 @@ def test_equal_leads_go_on_where_they_are() -> None:
     assert continuation(of("abc"), of("abc")) == (0, 1, 2)
 
 
-def test_equal_leads_go_on_where_they_are_though_a_reload_numbers_them_anew() -> None:
+def test_equal_rotations_continue_when_a_reload_renumbers_them() -> None:
     old = of("abc")
     assert continuation(old, replace(old, marks=(5, 6, 7))) == (0, 1, 2)
 
@@ -69,7 +69,7 @@ def test_after_the_last_leader_comes_the_next_in_the_ring() -> None:
     assert continuation(of("abd"), of("acd")) == (0, 1, 1)
 
 
-def test_where_nobody_stays_the_one_with_the_fewest_leads_is_next() -> None:
+def test_if_no_address_stays_the_one_least_often_first_is_next() -> None:
     assert continuation(of("ab"), of("cd"), {b"c": 3, b"d": 2}) == (1,)
     assert continuation(of("ab"), of("cd"), {b"d": 2}) == (0,)
     assert continuation(of(""), of("cd"), {b"c": 1}) == (1,)
@@ -94,7 +94,7 @@ def test_leads_of_several_rounds_are_counted() -> None:
 @every_policy
 @given(start=st.integers(0, 5), flapping=st.lists(st.sets(st.sampled_from("bdf")), max_size=100))
 @pytest.mark.untraced
-def test_those_that_stay_lead_for_their_share_whoever_flaps(
+def test_stable_addresses_keep_their_share_while_others_flap(
     policy: str, start: int, flapping: list[set[str]]
 ) -> None:
     rotation = Rotation.none()
@@ -143,7 +143,7 @@ def test_sets_that_take_turns_lead_equally_in_each(sets: list[str]) -> None:
         assert max(leads) - min(leads) <= 1
 
 
-def test_a_new_host_begins_where_it_is_told() -> None:
+def test_a_new_host_starts_at_the_given_position() -> None:
     rotation = follow(Rotation.none(), of("abc"), 2)
     assert lead(rotation) == b"c"
     assert lead(rotation) == b"a"

@@ -23,7 +23,7 @@ def test_the_table_has_every_state() -> None:
     ]
 
 
-def test_a_row_tells_what_follows() -> None:
+def test_each_row_gives_the_next_state() -> None:
     rows = {line.split("**")[1]: line for line in table().splitlines()[2:]}
     assert rows["up, 1 failure"] == (
         "| **up, 1 failure** | healthy | 0.5 s | up | down |  | unknown |"

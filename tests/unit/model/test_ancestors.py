@@ -34,7 +34,7 @@ def test_a_name_is_between_two_apexes_or_above_one() -> None:
 
 @settings(max_examples=20)
 @given(_sets, _sets, _changes)
-def test_following_a_change_is_starting_anew(
+def test_an_incremental_change_equals_a_rebuild(
     apexes: list[Name],
     domains: list[Name],
     changes: list[tuple[list[Name], list[Name], list[Name]]],
@@ -49,7 +49,7 @@ def test_following_a_change_is_starting_anew(
         assert ancestors.between is before.between or ancestors.between != before.between
 
 
-def test_domains_of_other_blocks_are_looked_at_anew() -> None:
+def test_domains_of_other_blocks_are_checked_again() -> None:
     first = Ancestors.of({}, NO_DOMAINS)
     domains = DomainMap.of({from_text("a.test."): PROFILE})
     assert first.followed_by({}, domains) == Ancestors.of({}, domains)

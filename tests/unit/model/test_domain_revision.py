@@ -30,7 +30,7 @@ def loops(request: pytest.FixtureRequest) -> Iterator[None]:
 
 @settings(max_examples=20)
 @given(_domains.filter(bool), _domains, st.sets(st.sampled_from(NAMES)), _lists)
-def test_it_is_what_a_builder_makes(
+def test_it_matches_the_builder(
     blocks: dict[Name, Profile],
     put: dict[Name, Profile],
     drop: set[Name],

@@ -68,7 +68,7 @@ def test_it_is_the_dict_that_keeps_the_first_profile_of_each_name(
     assert DomainMap.of(model) == model
 
 
-def test_what_is_not_there_is_none_the_default_or_an_error() -> None:
+def test_a_missing_domain_gives_none_the_default_or_an_error() -> None:
     domains = DomainMap.of({ONE: PROFILES[0]})
     assert domains.get(TWO) is None
     assert domains.get(TWO, PROFILES[1]) is PROFILES[1]
@@ -124,7 +124,7 @@ def test_it_is_small_and_never_full_whatever_was_expected(count: int, hint: int)
     assert all(made.get(name) is PROFILES[0] for name in names)
 
 
-def test_a_name_whose_hash_ends_like_another_ones_is_told_from_it() -> None:
+def test_names_with_the_same_hash_suffix_are_distinguished() -> None:
     builder = DomainMapBuilder()
     builder.add([ONE], PROFILES[0])
     slots = builder.so_far.slots
@@ -147,7 +147,7 @@ def test_every_length_of_name_is_found() -> None:
     assert all(domains.get(name) is PROFILES[2] for name in names)
 
 
-def test_a_builder_says_what_it_cannot_hold(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_builder_reports_entries_that_it_cannot_hold(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(domainmap, "MAX_PROFILES", 2)
     builder = DomainMapBuilder()
     builder.add([ONE], PROFILES[0])

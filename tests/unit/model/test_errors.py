@@ -19,7 +19,7 @@ def test_a_problem_is_one_line(problem: Problem, text: str) -> None:
     assert str(problem) == text
 
 
-def test_a_refused_configuration_tells_all_problems() -> None:
+def test_a_refused_configuration_reports_all_problems() -> None:
     problems = [Problem("f", 1, 1, "a", "first"), Problem("f", 2, 1, "b", "second")]
     error = ConfigError(iter(problems))
     assert error.problems == tuple(problems)

@@ -39,5 +39,5 @@ def test_stand_ins_are_answered_after_the_hosts_own() -> None:
     assert not unused.by_fallback
 
 
-def test_a_tlsa_record_is_told_as_in_a_zone_file() -> None:
+def test_a_tlsa_record_is_formatted_as_in_a_zone_file() -> None:
     assert tlsa_text(b"\3\1\1\xab\xcd") == "3 1 1 abcd"

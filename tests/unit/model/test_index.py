@@ -42,7 +42,7 @@ def test_each_target_stands_there_once_with_all_its_users() -> None:
     }
 
 
-def test_a_target_decides_on_its_hosts_and_on_those_that_fall_back_to_them() -> None:
+def test_a_target_affects_its_hosts_and_hosts_that_fall_back_to_them() -> None:
     one = host("a.test.", "192.0.2.1")
     two = replace(host("b.test.", "192.0.2.2"), fallback=one.name)
     found = index_of(config(a=one, b=two)).hosts_by_target
@@ -57,7 +57,7 @@ def _users(of: Host, address: str) -> str:
     return f"{member.node}/{member.role}"
 
 
-def test_an_index_like_the_one_before_keeps_what_hosts_it_knows() -> None:
+def test_an_unchanged_index_keeps_its_known_hosts() -> None:
     first = config(a=host("a.test.", "192.0.2.1"))
     index = index_of(first)
     domains = NO_DOMAINS.changed({from_text("x.y.test."): Profile("p", contents("", "test."))})

@@ -64,7 +64,7 @@ def test_text_to_wire(text: str, origin: bytes | None, wire: bytes) -> None:
         ("a\\ü", "has an unfinished escape"),
     ],
 )
-def test_what_is_no_name(text: str, message: str) -> None:
+def test_invalid_names(text: str, message: str) -> None:
     with pytest.raises(ValueError, match=message.replace("(", "\\(")):
         from_text(text)
 

@@ -35,6 +35,6 @@ def test_the_generic_form_of_a_known_type() -> None:
 @pytest.mark.parametrize(
     "text", ["", "TYPE", "TYPE65536", "TYPE-1", "TYPE1x", "15", "NOPE", "TYPE²"]
 )
-def test_what_is_no_type(text: str) -> None:
+def test_invalid_types(text: str) -> None:
     with pytest.raises(ValueError, match=f"{text!r} is not a record type"):
         type_number(text)

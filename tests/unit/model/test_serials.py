@@ -38,7 +38,7 @@ def test_the_serial_after_another_is_newer_and_never_zero(
 NOW, DATED = 1_798_000_000, 2026122301
 
 
-def test_a_serial_is_the_time_unless_somebody_gave_one_that_is_beyond_it() -> None:
+def test_a_serial_is_the_time_unless_a_higher_one_was_issued() -> None:
     assert at_time(NOW, 0) == at_time(NOW, 7) == NOW
     assert is_newer(at_time(NOW, DATED), DATED)
     assert at_time(NOW + 60, DATED) == at_time(NOW, DATED) + 60

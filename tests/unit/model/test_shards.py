@@ -26,7 +26,7 @@ def test_names_are_found_and_others_are_not() -> None:
     changes=st.lists(st.dictionaries(NAMES, st.none() | st.integers(), max_size=20), max_size=5),
 )
 @pytest.mark.untraced
-def test_changes_are_those_of_a_dict(
+def test_changes_behave_as_in_a_dict(
     kind: type[Shards[int]] | type[OrderedShards[bytes, int]],
     first: dict[bytes, int],
     changes: list[Mapping[bytes, int | None]],
@@ -51,7 +51,7 @@ def test_a_change_copies_one_part() -> None:
     assert first.changed({}) is first
 
 
-def test_names_are_spread_anew_when_there_are_many_more() -> None:
+def test_names_are_redistributed_when_there_are_many_more() -> None:
     shards = Shards.of({b"": 0})
     shards = shards.changed({b"%d" % number: number for number in range(2047)})
     assert len(shards.parts) == 1
@@ -60,7 +60,7 @@ def test_names_are_spread_anew_when_there_are_many_more() -> None:
     assert len(shards) == 2049
 
 
-def test_what_differs_is_found_by_parts() -> None:
+def test_differences_are_found_by_shard() -> None:
     first = Shards.of({b"%d" % number: number for number in range(1000)})
     second = first.changed({b"7": -1, b"new": 0}, [b"8", b"x"])
     assert sorted(differing(first, second)) == [b"7", b"8", b"new"]
@@ -93,7 +93,7 @@ def test_equal_parts_are_shared_with_other_values() -> None:
     assert first.replaced({7: "new"}) == {7: "new"}
 
 
-def test_differing_keys_are_those_of_other_objects() -> None:
+def test_keys_differ_if_their_objects_differ() -> None:
     one, equal, other = [1], [1], [2]
     old = {"a": one, "b": one, "c": one}
     assert differing(old, old) == []

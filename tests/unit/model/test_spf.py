@@ -50,7 +50,7 @@ def test_a_record_that_a_web_form_has_spoilt_is_still_meant(text):
         ("exp=why.one.test sender=x", []),
     ],
 )
-def test_what_receivers_ask(words, found):
+def test_lookups_that_receivers_make(words, found):
     spf = read_spf(f"v=spf1 {words}", SHOP)
     assert [tuple(term)[1:] for term in spf.terms] == found
     assert (spf.mistake, spf.passes_all) == ("", "")

@@ -24,7 +24,7 @@ ZONES = {
 MAP = ZoneMap({}).changed(ZONES, keep_unpacked={SIGNED})
 
 
-def test_only_unsigned_whole_zones_become_octets() -> None:
+def test_only_unsigned_hosted_zones_are_packed() -> None:
     assert MAP.own.keys() == {OWN, SIGNED}
     assert packed_zones(MAP).keys() == {SHOP}
     assert own_zones(ZONES) is ZONES
@@ -43,7 +43,7 @@ def test_a_map_reads_like_the_zones_it_was_made_of() -> None:
     assert dict(origins(MAP)) == dict.fromkeys((SIGNED, SHOP), ("default", WHOLE.file))
 
 
-def test_a_change_shares_what_it_leaves() -> None:
+def test_a_change_shares_the_unchanged_parts() -> None:
     assert MAP.changed({}).own is MAP.own
     other = MAP.changed({SHOP: Zone(SHOP, ODD, WHOLE)})
     assert other.own is MAP.own

@@ -20,7 +20,7 @@ from rrdns.model.targets import (
 from rrdns.model.zones import Contents
 
 
-def test_a_target_knows_its_family_and_octets() -> None:
+def test_a_target_knows_its_family_and_packed_address() -> None:
     ipv4 = Target("192.0.2.1", ProbeSettings(port=2525, check=Check.TCP))
     ipv6 = Target("2001:db8::1", ProbeSettings())
     assert ipv4.key == TargetKey("192.0.2.1", 2525, Check.TCP)
@@ -43,7 +43,7 @@ def test_a_host_keeps_its_families_separate_and_in_order() -> None:
     assert [each.target.address for each in found.considered(Family.IPV6)] == ["2001:db8::1"]
 
 
-def test_a_selection_lists_what_is_in() -> None:
+def test_a_selection_lists_the_selected_addresses() -> None:
     one, two = member("a", "192.0.2.1"), member("b", "192.0.2.2")
     selection = Selection(
         host("mx1.test."),
@@ -69,7 +69,7 @@ def test_the_rdata_of_a_soa() -> None:
     assert soa().rdata(ROOT) == mname + b"\4root\0" + numbers
 
 
-def test_names_that_exist_include_those_between() -> None:
+def test_existing_names_include_empty_non_terminals() -> None:
     found = contents("a.b.c A 192.0.2.1", "test.", {"x.y": host("x.y.test.", "192.0.2.1")})
     assert found.prefixes == {b"", b"\1c", b"\1b\1c", b"\1a\1b\1c", b"\1y", b"\1x\1y"}
     assert Contents(soa(), {}).prefixes == {b""}

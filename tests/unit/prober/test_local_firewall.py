@@ -27,7 +27,7 @@ def info(state: int, under_way: int, tried: int) -> bytes:
         (OSError("no"), False),
     ],
 )
-def test_what_the_kernel_reports(kernel_data: bytes | OSError, held_back: bool) -> None:
+def test_kernel_reports(kernel_data: bytes | OSError, held_back: bool) -> None:
     class Socket(socket.socket):
         def getsockopt(self, *_: object) -> bytes:  # type: ignore[override]
             if isinstance(kernel_data, OSError):

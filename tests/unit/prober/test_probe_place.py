@@ -75,7 +75,7 @@ async def test_the_transcript() -> None:
     assert seconds == sorted(seconds)
 
 
-async def test_the_transcript_is_bounded_and_says_what_was_wrong() -> None:
+async def test_the_transcript_is_bounded_and_shows_the_error() -> None:
     _, transcript = await probe_peer(script(b"220-\r\n" * 5000 + b"220 \r\n", *GOOD[1:]))
     assert len(transcript) == 200
     _, transcript = await probe_peer(script(b"SSH-2.0-x\r\n"))

@@ -106,7 +106,7 @@ async def test_a_bug_in_a_probe_is_logged_and_probing_goes_on(
     assert errors[0].exc_info
 
 
-async def test_what_is_logged(caplog: pytest.LogCaptureFixture) -> None:
+async def test_logged_events(caplog: pytest.LogCaptureFixture) -> None:
     caplog.set_level(logging.INFO, "rrdns.health")
     async with Stage() as stage:
         await stage.until(Health.UP)

@@ -85,7 +85,7 @@ def test_without_a_time_it_holds_until_it_is_lifted() -> None:
         ("lab/primary/x", "no role of lab matches 'primary/x': did you mean primary?"),
     ],
 )
-def test_what_matches_nothing_is_told_with_what_is_near(pattern: str, message: str) -> None:
+def test_an_unknown_name_is_reported_with_suggestions(pattern: str, message: str) -> None:
     for state in (Verdict.DOWN, Verdict.UP, None):
         with pytest.raises(NoSuchNodeError) as caught:
             carried_out({}, order(pattern, state), ROLES, NOW)
@@ -98,13 +98,13 @@ def test_of_many_nodes_some_are_named() -> None:
         carried_out({}, order("zzz"), roles, NOW)
 
 
-def test_an_override_for_a_node_replaces_what_its_roles_had() -> None:
+def test_a_node_override_replaces_its_role_overrides() -> None:
     before: Overrides = {("server1", "primary"): PRIMARY, ("server2", "primary"): PRIMARY}
     after = carried_out(before, order("server1"), ROLES, NOW)
     assert set(after) == {("server1", None), ("server2", "primary")}
 
 
-def test_an_override_for_a_role_stands_beside_that_for_its_node() -> None:
+def test_a_role_override_coexists_with_its_nodes_override() -> None:
     after = carried_out({("server1", None): WHOLE}, order("server1/primary"), ROLES, NOW)
     assert set(after) == {("server1", None), ("server1", "primary")}
     assert after["server1", None] is WHOLE
@@ -130,7 +130,7 @@ def test_auto_finds_nodes_that_the_configuration_has_no_more() -> None:
         carried_out(before, order("gone"), ROLES, NOW)
 
 
-def test_what_the_whole_node_holds_is_told_when_a_role_is_lifted() -> None:
+def test_the_node_override_is_reported_when_a_role_override_is_lifted() -> None:
     overrides: Overrides = {("server1", None): WHOLE, ("server2", "primary"): PRIMARY}
     line = (
         "server1/primary stays down because the whole node is overridden:"
@@ -148,7 +148,7 @@ def test_what_the_whole_node_holds_is_told_when_a_role_is_lifted() -> None:
     ("unix_now", "left"),
     [(NOW, 30.0), (NOW + 29, 1.0), (NOW + 30, 0.0), (NOW + 1000, -970.0), (NOW - 86400, 60.0)],
 )
-def test_an_override_never_holds_longer_than_was_asked_for(unix_now: float, left: float) -> None:
+def test_an_override_never_lasts_longer_than_requested(unix_now: float, left: float) -> None:
     assert remaining_seconds(PRIMARY, unix_now) == left
     assert remaining_seconds(WHOLE, unix_now) is None
     kept = unexpired({("a", None): PRIMARY, ("b", None): WHOLE}, unix_now)
@@ -158,7 +158,7 @@ def test_an_override_never_holds_longer_than_was_asked_for(unix_now: float, left
 # --- Reporting the changes that an override request made --------------------------------------
 
 
-def test_changes_are_what_is_new_and_what_is_gone() -> None:
+def test_changes_are_additions_and_removals() -> None:
     before: Overrides = {("a", None): WHOLE, ("b", None): WHOLE, ("c", "x"): PRIMARY}
     again = replace(WHOLE, since=NOW)
     after: Overrides = {("a", None): WHOLE, ("b", None): again, ("d", None): PRIMARY}
@@ -196,7 +196,7 @@ def config() -> Config:
     return replace(make_view(MX1, OWN).config, nodes=nodes)
 
 
-def test_roles_are_those_of_nodes_and_of_hosts_own_addresses() -> None:
+def test_roles_come_from_nodes_and_from_hosts_own_addresses() -> None:
     assert known_roles(config()) == {
         "server1": ("primary", "secondary"),
         "mx1.example.com": ("x",),
@@ -215,7 +215,7 @@ def test_a_host_named_like_a_node_adds_its_own_role() -> None:
     assert indexed_roles(made, index_of(made)) == known_roles(made)
 
 
-def test_overrides_of_what_is_not_there_are_idle() -> None:
+def test_overrides_of_unknown_nodes_are_idle() -> None:
     overrides = {
         ("server1", None): WHOLE,
         ("server1", "primary"): WHOLE,
@@ -225,7 +225,7 @@ def test_overrides_of_what_is_not_there_are_idle() -> None:
     assert idle(overrides, config()) == [("server1", "old"), ("gone", None)]
 
 
-def test_addresses_that_a_renamed_node_has_answered_again_are_told() -> None:
+def test_addresses_that_a_renamed_node_returns_to_dns_are_reported() -> None:
     old = config()
     ((apex, zone),) = old.zones.items()
     hosts = {
@@ -266,7 +266,7 @@ def snapshot(out: dict[str, Health], failopen: bool = False) -> Snapshot:
 ALL_DOWN = dict.fromkeys(("192.0.2.11", "192.0.2.21"), Health.DOWN)
 
 
-def test_a_host_that_an_override_leaves_without_addresses_is_told_of_once() -> None:
+def test_a_host_that_an_override_leaves_without_addresses_is_reported_once() -> None:
     fine, broken = snapshot({}), snapshot(ALL_DOWN, failopen=True)
     line = (
         "mx1.example.com. ipv4: degraded: none of its own addresses is healthy; fail open: too few"

@@ -25,14 +25,14 @@ def test_turns_the_list_by_one() -> None:
     )
 
 
-def test_turns_what_is_selected() -> None:
+def test_rotates_the_selected_addresses() -> None:
     orders = round_robin(ABC, {b"a", b"c"}, start=1, max_answers=8)
     assert orders.variants == ((b"c", b"a"), (b"a", b"c"))
     assert orders.marks == (2, 0)
 
 
 @pytest.mark.parametrize(("start", "first"), [(0, b"a"), (1, b"b"), (2, b"c"), (3, b"a")])
-def test_starts_where_it_is_told(start: int, first: bytes) -> None:
+def test_starts_at_the_given_position(start: int, first: bytes) -> None:
     assert round_robin(ABC, ABC, start=start, max_answers=8).variants[0][0] == first
 
 
@@ -185,11 +185,11 @@ def test_weight_0_never_leads_but_is_answered() -> None:
 @pytest.mark.parametrize(
     ("without", "leads"), [("a", "bc"), ("b", "aac"), ("ac", "b"), ("abc", "")]
 )
-def test_those_that_stay_keep_their_proportion(without: str, leads: str) -> None:
+def test_remaining_addresses_keep_their_proportion(without: str, leads: str) -> None:
     assert letters(weigh(2, 1, 1, without=without)) == leads
 
 
-def test_weighted_starts_where_it_is_told() -> None:
+def test_weighted_starts_at_the_given_position() -> None:
     assert [letters(weigh(2, 1, 1, start=start)) for start in (1, 3, 4)] == ["baca", "caba", "abac"]
 
 

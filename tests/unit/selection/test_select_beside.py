@@ -71,7 +71,7 @@ def test_the_fallback_must_reach_its_own_need_and_the_host_its_own() -> None:
     assert not found.degraded
 
 
-def test_the_fallbacks_own_fallback_is_not_asked() -> None:
+def test_the_fallbacks_own_fallback_is_not_used() -> None:
     other, others_healths = make_fallback("d")
     host, healths = make_host("d")
     other = replace(other, fallback=from_text("mx9.example.com."))

@@ -37,7 +37,7 @@ def test_hosts_over_the_same_nodes_start_from_different_ones() -> None:
     assert leads == [11, 22, 31]
 
 
-def test_what_is_down_is_left_out() -> None:
+def test_down_addresses_are_left_out() -> None:
     config = configure()
     down = next(target.key for target in targets_of(config) if target.address == "192.0.2.11")
     variants = make_snapshot(config, {down: Health.DOWN}).answers[MX1, A].variants
@@ -160,7 +160,7 @@ def test_orders_of_another_configuration_are_not_taken_over() -> None:
 
 
 @pytest.mark.untraced
-def test_only_hosts_with_a_target_that_changed_are_selected_anew() -> None:
+def test_only_hosts_with_a_changed_target_are_reselected() -> None:
     config = configure(POLICIES)
     chance = random.Random(5)
     healths = dict.fromkeys((each.key for each in targets_of(config)), Health.UP)
@@ -187,7 +187,7 @@ def test_only_hosts_with_a_target_that_changed_are_selected_anew() -> None:
         assert found == make_snapshot(config, other, None, overrides, seed=b"seed")
 
 
-def test_an_override_has_only_the_hosts_of_its_node_selected_anew() -> None:
+def test_an_override_reselects_only_the_hosts_of_its_node() -> None:
     extra_host = "hosts:\n      mx5: {role: secondary}"
     nodes = "nodes:\n  server4: {secondary: 192.0.2.41}\n  server5: {secondary: 192.0.2.51}"
     config = configure(POLICIES.replace("hosts:", extra_host).replace("nodes:", nodes))
@@ -198,7 +198,7 @@ def test_an_override_has_only_the_hosts_of_its_node_selected_anew() -> None:
     assert all(second.answers[host, A] is first.answers[host, A] for host in (MX1, MX2, MX3, MX4))
 
 
-def test_a_zone_that_changed_has_its_hosts_selected_anew_and_no_other_zone() -> None:
+def test_a_changed_zone_reselects_only_its_own_hosts() -> None:
     other = """\
   example.net:
     nameservers: {ns1: 198.51.100.53}

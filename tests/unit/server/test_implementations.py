@@ -35,7 +35,7 @@ def test_auto_takes_the_native_one_where_it_is_there() -> None:
     assert available() == "native"
 
 
-def test_python_can_be_asked_for() -> None:
+def test_python_can_be_requested() -> None:
     assert isinstance(choose("python"), PythonKind)
 
 
@@ -48,7 +48,7 @@ def test_without_the_extension_auto_is_python_and_the_log_says_why(
     assert available() == "python"
 
 
-def test_without_the_extension_native_is_an_error_that_says_what_to_do(not_built: None) -> None:
+def test_without_the_extension_native_is_an_error_with_a_remedy(not_built: None) -> None:
     with pytest.raises(StartError) as refused:
         choose("native")
     line = str(refused.value)
@@ -62,7 +62,7 @@ def test_without_the_extension_native_is_an_error_that_says_what_to_do(not_built
     assert "\n" not in line
 
 
-def test_what_was_made_ready_is_not_made_again() -> None:
+def test_a_prepared_table_is_not_built_again() -> None:
     require_native()
     kind = NativeKind()
     before = kind.prepare(compile_table(snapshot_of(), 1))
@@ -76,7 +76,7 @@ def test_what_was_made_ready_is_not_made_again() -> None:
     assert kind.prepare(compile_table(reloaded.snapshot, 4, published)).read == 0
 
 
-def test_what_was_made_ready_in_vain_does_no_harm() -> None:
+def test_an_unused_prepared_table_does_no_harm() -> None:
     require_native()
     kind = NativeKind()
     table = compile_table(snapshot_of(), 1)

@@ -65,7 +65,7 @@ def test_the_loop_that_waits_most_counts() -> None:
     assert before / 2 < allowance.share < before
 
 
-def test_where_nothing_can_be_told_the_share_is_small() -> None:
+def test_without_measurements_the_share_is_small() -> None:
     allowance = CpuBudget(0.0, [None])
     for second in range(1, 20):
         allowance.credit(float(second), lambda: [None])
@@ -80,7 +80,7 @@ def test_a_miss_now_and_then_waits_for_nothing() -> None:
         assert allowance.wait() == 0
 
 
-def test_what_was_overspent_is_waited_for() -> None:
+def test_overspent_time_is_waited_off() -> None:
     allowance = CpuBudget(0.0, [0.0])
     allowance.credit(0.0, lambda: [0.0])
     allowance.spend(0.102)

@@ -94,7 +94,7 @@ def test_an_envelope_outlives_its_batch(bound: BoundSockets) -> None:
         assert second.recv(100) == b"x"
 
 
-def test_what_cannot_be_posted_is_told(bound: BoundSockets) -> None:
+def test_send_failures_are_reported(bound: BoundSockets) -> None:
     batch, single = batch_of(bound, 1), batch_of(bound, 1)
     with asker(bound) as peer:
         peer.send(b"1")

@@ -67,7 +67,7 @@ def test_answers_while_the_interpreter_is_held(make_native_loop: MakeLoop) -> No
     assert loop.executor.answered() == {("A", NOERROR, 0): 1000}
 
 
-def test_misses_that_nobody_answers_keep_no_hit_waiting(make_native_loop: MakeLoop) -> None:
+def test_unanswered_misses_do_not_delay_hits(make_native_loop: MakeLoop) -> None:
     loop, port = make_native_loop()
     loop.loop.start()  # start only the UDP loop, so that nothing answers its queued queries
     count = 2 * loop.loop._core.waiting + 600
@@ -260,7 +260,7 @@ def test_stop_leaves_no_descriptor_open(make_native_loop: MakeLoop) -> None:
     assert loop.loop.waited_seconds is None
 
 
-def test_a_loop_tells_how_long_it_waited_for_a_core(
+def test_a_loop_reports_how_long_it_waited_for_a_core(
     make_native_loop: MakeLoop, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     loop, port = make_native_loop()

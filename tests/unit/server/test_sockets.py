@@ -79,7 +79,7 @@ def test_a_connection_has_small_buffers_and_sends_at_once(
                 assert connection.getsockopt(socket.SOL_SOCKET, option) <= 64 * 1024
 
 
-def test_without_the_privilege_the_buffer_is_what_the_kernel_lets(
+def test_without_the_privilege_the_buffer_has_the_kernels_limit(
     bind: Callable[..., list[BoundSockets]], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(sockets, "_SO_RCVBUFFORCE", -1)
@@ -106,7 +106,9 @@ def test_a_busy_port_is_one_line_and_leaves_nothing_bound(kind: int) -> None:
         assert is_free(socket.SOCK_DGRAM, other)
 
 
-def test_a_second_server_on_the_same_port_is_told(bind: Callable[..., list[BoundSockets]]) -> None:
+def test_a_second_server_on_the_same_port_is_reported(
+    bind: Callable[..., list[BoundSockets]],
+) -> None:
     (pair,) = bind(Endpoint("127.0.0.1", 0))
     with pytest.raises(StartError, match="the port is in use by another server"):
         bind_all([pair.endpoint])
@@ -187,7 +189,7 @@ def test_when_no_port_is_free_it_says_so(monkeypatch: pytest.MonkeyPatch) -> Non
         (errno.EMFILE, 53, f"error {errno.EMFILE}; see server.listen"),
     ],
 )
-def test_each_error_says_what_to_do(
+def test_each_error_has_a_remedy(
     code: int, port: int, words: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     failing(monkeypatch, code)

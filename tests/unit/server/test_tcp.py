@@ -53,7 +53,7 @@ async def test_thousands_of_queries_in_one_write(kind: str) -> None:
             assert (await message(reader))[:2] == ident.to_bytes(2, "big")
 
 
-async def test_an_octet_at_a_time(kind: str) -> None:
+async def test_one_byte_at_a_time(kind: str) -> None:
     async with serving(kind) as stage:
         reader, writer = await stage.connect()
         writer.get_extra_info("socket").setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
@@ -174,7 +174,7 @@ async def test_a_fault_of_the_executor_costs_one_answer_and_no_connection(
     assert len(caplog.records) == 1
 
 
-async def test_close_answers_what_has_arrived(kind: str) -> None:
+async def test_close_answers_received_queries(kind: str) -> None:
     async with serving(kind) as stage:
         reader, writer = await stage.connect()
         await opened(stage, 1)

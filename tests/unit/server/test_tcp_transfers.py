@@ -69,7 +69,7 @@ async def test_answers_do_not_wait_for_transfers(kind: str) -> None:
         assert [await message(each) for each in readers]
 
 
-async def test_a_connection_may_ask_for_several_zones_and_for_other_things(kind: str) -> None:
+async def test_a_connection_may_request_several_zones_and_other_queries(kind: str) -> None:
     async with serving(kind, snapshot=transferable(big_snapshot(1000), None)) as stage:
         reader, writer = await stage.connect()
         transfers = [dns.message.make_query("example.com", "AXFR") for _ in range(3)]
@@ -89,7 +89,7 @@ async def test_a_connection_may_ask_for_several_zones_and_for_other_things(kind:
         assert others == 1
 
 
-async def test_what_follows_a_request_that_is_far_too_long_is_answered(kind: str) -> None:
+async def test_a_query_after_an_oversized_request_is_answered(kind: str) -> None:
     # The first 4096 bytes form a complete request; the server ignores the rest of the message.
     padding = dns.edns.GenericOption("65001", bytes(4052))
     request = dns.message.make_query("example.com", "AXFR", use_edns=0, options=[padding])
@@ -191,7 +191,7 @@ async def test_a_fault_of_ours_ends_one_transfer(
     assert "event=transfer_failed" in caplog.text
 
 
-async def test_refusals_are_told_but_not_each_of_a_flood(caplog: pytest.LogCaptureFixture) -> None:
+async def test_refusals_are_logged_with_a_rate_limit(caplog: pytest.LogCaptureFixture) -> None:
     caplog.set_level(logging.WARNING)
     async with serving(snapshot=BIG) as stage:
         reader, writer = await stage.connect()

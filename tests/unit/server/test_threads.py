@@ -8,7 +8,7 @@ from rrdns.server import threads
 from rrdns.server.threads import LoopThread
 
 
-def test_tells_how_long_it_waited_for_a_core_while_it_lives() -> None:
+def test_reports_how_long_it_waited_for_a_core_while_it_lives() -> None:
     over = threading.Event()
     thread = LoopThread("test", over.wait)  # type: ignore[arg-type]
     assert thread.waited_seconds is None

@@ -49,7 +49,7 @@ def test_more_than_a_batch_is_answered_whole(make_loop: MakeLoop) -> None:
     assert idents == list(range(count))
 
 
-def test_replies_of_a_batch_go_to_who_asked(make_loop: MakeLoop) -> None:
+def test_replies_of_a_batch_go_to_their_clients(make_loop: MakeLoop) -> None:
     loop, port = make_loop()
     with ExitStack() as stack:
         askers = [stack.enter_context(client(port)) for _ in range(20)]
@@ -85,7 +85,7 @@ def raw_datagram(source_port: int, port: int, payload: bytes) -> bytes:
     return struct.pack("!4H", source_port, port, 8 + len(payload), 0) + payload
 
 
-def test_a_client_that_cannot_be_answered_holds_up_nobody(make_loop: MakeLoop) -> None:
+def test_an_unreachable_client_does_not_delay_others(make_loop: MakeLoop) -> None:
     loop, port = make_loop()
     try:
         raw = socket.socket(socket.AF_INET, socket.SOCK_RAW, socket.IPPROTO_UDP)
@@ -100,7 +100,7 @@ def test_a_client_that_cannot_be_answered_holds_up_nobody(make_loop: MakeLoop) -
     wait_until(lambda: loop.dropped == {"send_error": 1}, 20, "the count")
 
 
-def test_nobody_answers_a_query_to_a_broadcast_address(make_loop: MakeLoop) -> None:
+def test_a_query_to_a_broadcast_address_is_not_answered(make_loop: MakeLoop) -> None:
     loop, port = make_loop("0.0.0.0")
     with client(port) as asker, socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as shouter:
         shouter.setsockopt(socket.SOL_SOCKET, socket.SO_BROADCAST, 1)
@@ -112,7 +112,7 @@ def test_nobody_answers_a_query_to_a_broadcast_address(make_loop: MakeLoop) -> N
 
 
 @pytest.mark.parametrize("address", ["127.0.0.1", "127.0.0.53", "127.1.2.3"])
-def test_a_wildcard_socket_replies_from_the_address_that_was_asked(
+def test_a_wildcard_socket_replies_from_the_queried_address(
     make_loop: MakeLoop, address: str
 ) -> None:
     loop, port = make_loop("0.0.0.0", free_port())
@@ -151,7 +151,7 @@ def test_only_a_link_local_source_keeps_its_interface() -> None:
 # --- Starting and stopping the loop -----------------------------------------------------------
 
 
-def test_stop_answers_what_has_arrived(make_loop: MakeLoop) -> None:
+def test_stop_answers_received_queries(make_loop: MakeLoop) -> None:
     loop, port = make_loop()
     count = 10 * BATCH
     with client(port) as asker:
@@ -220,7 +220,7 @@ def test_tables_change_under_load_and_no_query_is_lost(make_loop: MakeLoop) -> N
     assert sum(loop.executor.leads().values()) == queries
 
 
-def test_what_was_published_before_a_query_answers_it(make_loop: MakeLoop) -> None:
+def test_a_table_published_before_a_query_answers_it(make_loop: MakeLoop) -> None:
     loop, port = make_loop()
     loop.start()
     down = compile_table(make_snapshot(CONFIG, SERVER1_DOWN), 2, TABLE)

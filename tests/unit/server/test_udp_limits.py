@@ -95,7 +95,7 @@ def test_a_second_later_there_is_credit_again(make_loop: MakeLoop, clock: _Clock
     "limits",
     [replace(PLAIN, responses_per_second=0), replace(PLAIN, exempt=(ip_network("127.0.0.0/8"),))],
 )
-def test_nobody_is_limited_where_limits_are_off_or_exempt(
+def test_no_client_is_limited_if_limits_are_off_or_it_is_exempt(
     make_loop: MakeLoop, limits: Limits
 ) -> None:
     loop, port = make_loop(limits=limits)

@@ -38,7 +38,7 @@ def test_hits_overtake_misses_and_misses_keep_their_order(make_loop: MakeLoop) -
 
 
 @pytest.mark.parametrize("address", ["127.0.0.1", "127.0.0.53"])
-def test_a_miss_is_answered_from_where_it_was_asked(make_loop: MakeLoop, address: str) -> None:
+def test_a_miss_is_answered_from_the_queried_address(make_loop: MakeLoop, address: str) -> None:
     loop, port = make_loop("0.0.0.0")
     loop.start()
     with client(port, address) as asker:
@@ -56,7 +56,7 @@ def test_a_miss_over_ipv6(make_loop: MakeLoop) -> None:
             assert asker.recv(4096) == expected(MISS, SNAPSHOT)
 
 
-def test_what_does_not_fit_into_the_queue_is_dropped_and_counted(make_loop: MakeLoop) -> None:
+def test_queue_overflow_is_dropped_and_counted(make_loop: MakeLoop) -> None:
     loop, port = make_loop()
     too_many = 3 * BATCH
     count = MAX_WAITING + too_many
@@ -122,7 +122,7 @@ def test_stop_answers_the_misses_that_wait(make_loop: MakeLoop) -> None:
         assert idents(asker, count) == list(range(count))
 
 
-def test_what_cannot_be_answered_by_the_responder_is_servfail(
+def test_a_responder_failure_is_servfail(
     make_loop: MakeLoop, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
     def faulty(*_arguments: object, **_more: object) -> bytes:

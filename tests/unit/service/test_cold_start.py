@@ -136,7 +136,7 @@ def stage_path(tmp_path: Path) -> Path:
     return tmp_path / "rrdns.yaml"
 
 
-async def test_whole_zones_are_kept_too(stage: Stage) -> None:
+async def test_hosted_zones_are_kept_too(stage: Stage) -> None:
     directory = stage.path.parent
     state = directory / "state"
     state.mkdir()

@@ -20,7 +20,7 @@ async def _start(first: FirstLists) -> None:
         await first.start(stack)
 
 
-async def test_a_start_waits_until_lists_are_in_force() -> None:
+async def test_a_start_waits_until_lists_are_applied() -> None:
     old, new = _source(), _source()
     first = FirstLists({"old": old, "new": new})
     first.note("old")

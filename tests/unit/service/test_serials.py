@@ -125,7 +125,7 @@ async def test_a_serial_moves_with_its_own_zone_alone(clock: Clock, path: Path) 
         assert is_newer(server.serials()[2], third[2])
 
 
-async def test_a_whole_zone_is_the_same_object_until_its_file_changes(
+async def test_a_hosted_zone_is_the_same_object_until_its_file_changes(
     clock: Clock, path: Path
 ) -> None:
     text = path.read_text()

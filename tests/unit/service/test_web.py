@@ -74,7 +74,7 @@ async def test_the_application_is_loaded_for_the_first_client_or_after_a_while(
         assert not (tmp_path / "sock").exists()
 
 
-def test_its_names_are_those_of_its_zones_and_of_no_customer(tmp_path: Path) -> None:
+def test_its_names_come_from_its_own_zones_and_not_from_customers(tmp_path: Path) -> None:
     (tmp_path / "customer.test.zone").write_text(
         "@ SOA ns.rebound.test. a 1 1 1 1 1\n@ NS ns.rebound.test.\n"
     )

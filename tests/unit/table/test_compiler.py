@@ -83,7 +83,7 @@ def test_every_answer_is_the_responders_or_a_miss(slot: int) -> None:
 
 
 @pytest.mark.untraced
-def test_compiling_with_a_table_before_says_what_a_full_one_says() -> None:
+def test_incremental_compilation_matches_a_full_one() -> None:
     keys = [target.key for target in targets_of(CONFIG)]
     chosen = random.Random(5)
 
@@ -204,7 +204,7 @@ def test_a_zone_whose_apex_is_too_long_for_names_below() -> None:
     assert PythonExecutor(table).execute(packet, UDP4) == expected(packet, snapshot)
 
 
-def test_a_long_apex_with_the_one_name_that_is_asked_for_has_no_template() -> None:
+def test_a_long_apex_with_the_one_queried_name_has_no_template() -> None:
     apex = name_of(250)
     zone = replace(SNAPSHOT.zones[from_text("wild.example.")], apex=apex)
     rrsets = {b"": zone.contents.rrsets[b""], b"\1\xf0": {TXT: RRset(TXT, 60, (b"\3odd",))}}
@@ -226,7 +226,7 @@ def test_a_profile_with_a_delegation_leaves_names_below_it_to_the_responder() ->
     assert rcode(executor.execute(make_query("customer.test.", "MX"), UDP4)) == NOERROR
 
 
-def test_what_a_wildcard_gives_is_a_template() -> None:
+def test_a_wildcard_answer_is_a_template() -> None:
     executor = PythonExecutor(TABLE)
     for name in ("q.wild.example.", "a.q.wild.example.", "q.wild.test.", "*.wild.example."):
         for rrtype in ("TXT", "MX", "A"):

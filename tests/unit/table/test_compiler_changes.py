@@ -145,7 +145,7 @@ def test_a_changed_domain_compiles_itself_and_no_others(make_executor: Maker) ->
     assert third.names[new] is third.profiles["default"] is not second.profiles["default"]
 
 
-def test_a_new_domain_gives_way_to_a_whole_zone() -> None:
+def test_a_new_domain_gives_way_to_a_hosted_zone() -> None:
     shop, profile = from_text("shop.test."), SNAPSHOT.profiles["default"]
     domains = DomainMap.of(SNAPSHOT.domains).changed({shop: profile}, [])
     first = compile_table(replace(SNAPSHOT, domains=domains), 1)

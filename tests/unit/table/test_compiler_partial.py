@@ -76,7 +76,7 @@ def test_the_rest_is_servfail(dnssec: bool) -> None:
 
 
 @pytest.mark.parametrize("dnssec", [False, True])
-def test_an_executor_has_what_is_known_and_leaves_the_rest(dnssec: bool) -> None:
+def test_an_executor_answers_known_names_and_misses_the_rest(dnssec: bool) -> None:
     world = _world(dnssec=dnssec)
     table = compile_table(world, 1)
     names = ("", "deep.", "_dmarc.deep.", "www.", "any.", "x.www.", "any.deep.")

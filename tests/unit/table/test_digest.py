@@ -42,7 +42,7 @@ def made(directory: Path, text: str = TEXT) -> Snapshot:
         ("server:", "health: {interval: 9s}\nserver:"),
     ],
 )
-def test_what_is_answered_is_the_same(directory: Path, old: str, new: str) -> None:
+def test_the_answers_are_the_same(directory: Path, old: str, new: str) -> None:
     one, other = made(directory), made(directory, TEXT.replace(old, new))
     assert AnswersDigest().of(one) == AnswersDigest().of(other)
 
@@ -58,7 +58,7 @@ def test_what_is_answered_is_the_same(directory: Path, old: str, new: str) -> No
         ("*.zone", "*.none"),
     ],
 )
-def test_what_is_answered_differs(directory: Path, old: str, new: str) -> None:
+def test_the_answers_differ(directory: Path, old: str, new: str) -> None:
     digest = AnswersDigest()
     before = digest.of(made(directory))
     assert digest.of(made(directory, TEXT.replace(old, new))) != before

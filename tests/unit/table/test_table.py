@@ -24,7 +24,7 @@ def test_each_type_and_rcode_has_a_counter_for_each_slot() -> None:
     assert TALLY_KEYS[tally(65000, NOERROR) // len(SLOTS)] == ("other", NOERROR)
 
 
-def test_an_answer_to_several_types_counts_for_the_one_that_was_asked() -> None:
+def test_an_answer_to_several_types_counts_for_the_queried_type() -> None:
     entry = Entry(tally(A, NXDOMAIN), HEADS)
     assert entry.tally_of(TXT.to_bytes(2, "big")) == tally(TXT, NXDOMAIN)
     assert entry.tally_of((65000).to_bytes(2, "big")) == tally(65000, NXDOMAIN)

@@ -34,7 +34,7 @@ def compare(found: Snapshot, name: str, rrtype: str | int = "A") -> bytes | None
     [("", False), ("sub", True), ("under.sub", True), ("re", False), ("x.re", True),
      ("other", False)],
 )  # fmt: skip
-def test_what_is_cut_off(prefix: str, cut_off: bool) -> None:
+def test_names_below_a_cut(prefix: str, cut_off: bool) -> None:
     assert is_cut_off(CUT, from_text(prefix, b"") if prefix else b"") is cut_off
 
 
@@ -76,7 +76,7 @@ def test_a_zone_that_is_one_redirection_has_no_name_to_deny() -> None:
     assert compare(found, "test.", TXT) is not None
 
 
-def test_a_wildcard_below_a_delegation_is_nobody_s_answer() -> None:
+def test_a_wildcard_below_a_delegation_is_never_an_answer() -> None:
     zone = contents("sub NS ns.other.test.\n*.sub A 192.0.2.1", "test.")
     found = world(zone)
     assert branch_of(zone, [(found, from_text("test."))], {}).wildcards == {b"\3sub": None}

@@ -84,7 +84,7 @@ def test_records_that_differ_in_their_address_are_moved(
         ),
     ],
 )
-def test_other_records_are_asked_for_in_every_order(
+def test_other_records_are_queried_in_every_order(
     variants: list[tuple[bytes, ...]], bodies: list[bytes]
 ) -> None:
     asked: Counter[int] = Counter()
@@ -98,7 +98,7 @@ def test_other_records_are_asked_for_in_every_order(
 
 
 @pytest.mark.untraced
-def test_a_verdict_among_many_nodes_changes_entries_and_asks_nobody(
+def test_a_verdict_among_many_nodes_changes_entries_without_queries(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     path = tmp_path / "rrdns.yaml"
@@ -171,7 +171,7 @@ def test_signatures_stand_behind_the_records_of_their_set() -> None:
     assert len(asked) == 1
 
 
-def test_signatures_that_begin_differently_are_asked_for_one_by_one() -> None:
+def test_signatures_that_begin_differently_are_queried_one_by_one() -> None:
     def say(step: int) -> bytes:
         return b"%d 1:one 2:two" % step
 

@@ -24,7 +24,7 @@ async def test_the_status_is_json() -> None:
         assert found["hosts"][0]["host"] == "mx1.example.com."
 
 
-async def test_metrics_are_text_by_default_and_openmetrics_when_asked_for() -> None:
+async def test_metrics_are_text_by_default_and_openmetrics_when_requested() -> None:
     async with tcp_client(FakeBackend(cluster())) as session:
         async with session.get("/metrics") as response:
             assert response.status == 200
@@ -163,7 +163,7 @@ async def test_many_clients_at_once_are_all_served() -> None:
         ("?name=a.test&type=AA", "record type"),
     ],
 )
-async def test_what_is_no_query_is_not_explained(query: str, words: str) -> None:
+async def test_an_invalid_query_is_not_explained(query: str, words: str) -> None:
     async with (
         tcp_client(FakeBackend(cluster())) as session,
         session.get(f"/api/v1/explain{query}") as response,

@@ -122,7 +122,7 @@ def test_each_key_of_the_example_is_there(documents: Documents, heading: str) ->
     assert [key for key in keys if key not in seen] == []
 
 
-def test_the_requests_are_those_that_there_are(documents: Documents) -> None:
+def test_the_documented_requests_match_the_routes(documents: Documents) -> None:
     assert documents["Reload"][0]["ok"] is False
     listed = {
         # Upper-case words in the manual's paths are placeholders. A single route serves both DNSSEC

@@ -81,7 +81,7 @@ async def test_a_client_that_sends_no_whole_request_is_cut_off() -> None:
         await close(silent, slow)
 
 
-async def test_a_client_that_asks_keeps_its_connection_until_it_idles_too_long() -> None:
+async def test_an_active_client_keeps_its_connection_until_it_idles_too_long() -> None:
     connections = bounded(head_seconds=30, request_seconds=0.2)
     async with serving(connections) as endpoint:
         client = await connect(endpoint)
@@ -161,14 +161,14 @@ def statuses(found):
     ],
     ids=lambda value: repr(value)[:60],
 )
-async def test_what_clients_send_is_answered_and_not_logged(sent, wanted, end, caplog):
+async def test_client_input_is_answered_and_not_logged(sent, wanted, end, caplog):
     found = await replies(sent)
     assert statuses(found) == wanted
     assert found.endswith(end)
     assert not caplog.records
 
 
-async def test_a_client_that_asks_whether_to_send_its_body_is_told():
+async def test_expect_100_continue_is_answered():
     async with serving(bounded()) as endpoint:
         reader, writer = client = await connect(endpoint)
         writer.write(PUT + b"Content-Length: 2\r\nExpect: 100-continue\r\n\r\n")
@@ -186,7 +186,9 @@ async def test_a_fault_of_ours_is_answered_and_logged(why, status, caplog):
 
 
 @pytest.mark.parametrize("hangs", [False, True])
-async def test_the_end_waits_for_a_request_under_way_but_not_for_ever(tmp_path, monkeypatch, hangs):
+async def test_shutdown_waits_a_limited_time_for_a_request_in_progress(
+    tmp_path, monkeypatch, hangs
+):
     monkeypatch.setattr(module, "_CLOSE_SECONDS", 0.01 if hangs else 60)
     path, begun, go_on = tmp_path / "control.sock", asyncio.Event(), asyncio.Event()
 

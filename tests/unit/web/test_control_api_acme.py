@@ -27,7 +27,7 @@ async def test_texts_are_set_for_a_time(tmp_path):
         ("/api/v1/acme/www.example.com", '{"texts": ["one"]}'),
     ],
 )
-async def test_what_is_wrong_is_said(tmp_path, path, body):
+async def test_errors_are_explained(tmp_path, path, body):
     async with (
         control_client(FakeBackend(cluster()), tmp_path) as client,
         client.put(path, data=body) as reply,

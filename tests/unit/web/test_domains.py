@@ -84,7 +84,7 @@ async def test_one_domain_and_all_that_have_it(backend: FakeBackend) -> None:
 @pytest.mark.parametrize(
     "path", ["?limit=0", "?limit=100001", "?limit=x", "?after=a..b", "/single"]
 )
-async def test_what_makes_no_sense(backend: FakeBackend, path: str) -> None:
+async def test_invalid_requests(backend: FakeBackend, path: str) -> None:
     async with tcp_client(backend) as session:
         assert (await _ask(session, "GET", f"/api/v1/domains{path}"))[0] == 400
 

@@ -25,7 +25,7 @@ def selected(overrides: Overrides) -> View:
     return replace(view, snapshot=replace(view.snapshot, answers=answers), overrides=overrides)
 
 
-def test_each_address_of_a_host_tells_of_its_probes_and_its_override() -> None:
+def test_each_address_of_a_host_shows_its_probes_and_its_override() -> None:
     override = Override(Verdict.DOWN, UNIX_NOW - 300, UNIX_NOW + 7200, "new disks")
     found = explanation(selected({("server1", None): override}), "MX1.example.com", "a")
     assert (found["name"], found["type"], found["rcode"]) == ("mx1.example.com.", "A", "NOERROR")
@@ -62,7 +62,7 @@ def test_a_target_that_is_never_checked_says_so() -> None:
     assert entry.endswith("; never checked")
 
 
-def test_what_has_no_host_has_no_addresses() -> None:
+def test_a_name_without_a_host_has_no_addresses() -> None:
     found = explanation(cluster(), "www.example.net", "MX")
     assert (found["rcode"], found["host"]) == ("REFUSED", None)
     assert found["text"][0].startswith("www.example.net. MX: REFUSED")

@@ -56,11 +56,11 @@ def test_both_formats_say_the_same() -> None:
         ),
     ],
 )
-def test_the_format_is_text_unless_another_is_asked_for(accept: str, content_type: str) -> None:
+def test_the_format_is_text_unless_another_is_requested(accept: str, content_type: str) -> None:
     assert Exposition().render(cluster(), accept)[0] == content_type
 
 
-def test_openmetrics_is_given_when_asked_for() -> None:
+def test_openmetrics_is_given_when_requested() -> None:
     content_type, slices = Exposition().render(cluster(), OPENMETRICS)
     assert content_type.startswith("application/openmetrics-text; version=1.0.0")
     body = b"".join(slices)

@@ -176,7 +176,7 @@ def order(reason: str = "") -> dict[str, Any]:
         ),
     ],
 )
-def test_whether_mail_flows_and_what_is_wrong(
+def test_the_headline_shows_mail_flow_and_problems(
     nodes: list[dict[str, Any]], flow: str, concerns: list[tuple[Level, str]]
 ) -> None:
     found = headline({"nodes": nodes, "hosts": [], **WELL}, NOW)
@@ -205,7 +205,7 @@ def test_full_and_flapping_nodes_are_named():
     ]
 
 
-def test_what_the_server_says_of_itself_comes_first_and_once() -> None:
+def test_the_servers_own_faults_come_first_and_once() -> None:
     why = "no node can be checked since 15:50 UTC (10m): Network is unreachable"
     document = {
         "ready": False,
@@ -225,7 +225,7 @@ def test_what_the_server_says_of_itself_comes_first_and_once() -> None:
     assert found.flow == "Mail flows: 1 of 1 node up"
 
 
-def test_what_others_see_of_nodes_that_cannot_be_checked_here() -> None:
+def test_the_peers_view_of_nodes_that_cannot_be_checked_here() -> None:
     unseen = [node(1, last=BLOCKED), node(2, last=BLOCKED)]
     differences = [
         {"kind": "zone", "name": "example.com.", "here": "192.0.2.1", "there": ""},
@@ -278,7 +278,7 @@ def test_mail_does_not_flow_where_no_name_of_the_mx_is_answered() -> None:
     assert found.flow == "Mail flows: 1 of 1 node up"
 
 
-def test_what_else_a_status_tells_of() -> None:
+def test_other_concerns_in_a_status() -> None:
     document: dict[str, Any] = {"config": {"last_error": None}}
     assert list(others(document)) == []
     document = {
@@ -319,7 +319,7 @@ def test_what_else_a_status_tells_of() -> None:
     ]
 
 
-def test_zones_that_resolvers_cannot_validate_are_told() -> None:
+def test_zones_that_resolvers_cannot_validate_are_reported() -> None:
     zones = [
         {"zone": "profile:one", "parent": "foreign", "trouble": "two domains"},
         {"zone": "other.test", "parent": "match", "trouble": "another server's key"},

@@ -28,7 +28,7 @@ def codes(cell: str) -> set[str]:
     return set(re.findall(r"`(\w+)`", cell))
 
 
-def test_the_families_are_those_of_the_code_in_its_order() -> None:
+def test_the_families_match_the_code_in_order() -> None:
     told = []
     for cell, labels, meaning in rows("Families"):
         assert meaning.endswith((".", ")"))
@@ -48,7 +48,7 @@ def test_the_metrics_of_the_process_are_listed() -> None:
     assert codes(after.partition("\n")[0]) == set(found)
 
 
-def test_the_values_of_labels_are_those_of_the_code() -> None:
+def test_the_label_values_match_the_code() -> None:
     section = PAGE.partition("## Values of labels")[2].partition("Reasons of")[0]
     told = {
         label: codes(values.partition(" (")[0] if label != "action" else values)
@@ -71,7 +71,7 @@ def test_the_values_of_labels_are_those_of_the_code() -> None:
     }
 
 
-def test_the_reasons_of_drops_are_those_of_the_code() -> None:
+def test_the_drop_reasons_match_the_code() -> None:
     told = {cells[0].strip("`") for cells in rows("Values of labels")}
     sources = [str(path.relative_to(ROOT)) for path in (ROOT / "rrdns/server").glob("*.py*")]
     found = _counted(r'dropped\["(\w+)"', *sources)

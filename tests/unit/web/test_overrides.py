@@ -65,7 +65,7 @@ def test_overrides(body: dict[str, Any], order: OverrideRequest) -> None:
         ),
     ],
 )
-def test_what_is_no_override_is_refused_with_the_reason(body: bytes, words: str) -> None:
+def test_an_invalid_override_is_refused_with_the_reason(body: bytes, words: str) -> None:
     with pytest.raises(ValueError, match=r".") as caught:
         read_override("a", body)
     assert words in str(caught.value)

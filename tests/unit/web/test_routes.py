@@ -44,7 +44,7 @@ async def test_routes(method, target, body, status, document):
     assert reply.headers.get("Allow") == ("GET,HEAD,PUT" if status == 405 else None)
 
 
-def test_what_stands_twice_in_a_request():
+def test_duplicates_in_a_request():
     request = Request("GET", "/?a=1+2&a=3&b=", [("accept", "x"), ("accept", "y")], pieces())
     assert [request.parameter(key) for key in "abc"] == ["1 2", "", None]
     assert request.query["a"] == ["1 2", "3"]

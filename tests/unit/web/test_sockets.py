@@ -27,7 +27,7 @@ def connects(path: Path) -> bool:
 
 
 @pytest.mark.parametrize("address", ["127.0.0.1", "::1"])
-def test_port_0_takes_a_free_one_and_tells_it(address: str) -> None:
+def test_port_0_takes_a_free_one_and_reports_it(address: str) -> None:
     bound = bind_tcp(Endpoint(address, 0))
     found = tcp_endpoint(bound)
     assert found.address == address
@@ -109,7 +109,7 @@ def test_a_group_that_may_not_be_given_leaves_no_socket(
     assert not path.exists()
 
 
-def test_a_socket_that_nobody_answers_on_is_replaced(tmp_path: Path) -> None:
+def test_a_stale_socket_is_replaced(tmp_path: Path) -> None:
     path = tmp_path / "control.sock"
     with socket.socket(socket.AF_UNIX, socket.SOCK_STREAM) as stale:
         stale.bind(str(path))

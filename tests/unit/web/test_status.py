@@ -156,7 +156,7 @@ def test_the_error_of_a_refused_reload_is_shown() -> None:
     assert status(view)["config"]["last_error"] == "rrdns.yaml:3:1: nodes: empty"
 
 
-def test_an_override_beats_what_the_probes_say() -> None:
+def test_an_override_beats_the_probe_results() -> None:
     node = Override(Verdict.DOWN, UNIX_NOW - 30, UNIX_NOW + 7200, "new disks")
     role = Override(Verdict.UP, UNIX_NOW - 20)
     overrides: Overrides = {("server1", None): node, ("server2", "primary"): role}
@@ -185,7 +185,7 @@ def test_an_override_beats_what_the_probes_say() -> None:
     assert by_address["203.0.113.10"]["override"] is None
 
 
-def test_what_tls_showed_is_part_of_the_last_probe() -> None:
+def test_tls_details_are_part_of_the_last_probe() -> None:
     session = TlsSession("TLSv1.3", "TLS_AES_256_GCM_SHA384", ("mx.test",), UNIX_NOW + 86400)
     key = TargetKey("192.0.2.11", 25, Check.STARTTLS)
     view = make_view(

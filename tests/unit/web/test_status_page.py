@@ -172,7 +172,7 @@ def test_nothing_from_outside_becomes_markup() -> None:
     assert reader.text.count("alert(") == 9
 
 
-def test_of_very_many_nodes_those_in_trouble_are_shown() -> None:
+def test_of_very_many_nodes_the_unhealthy_ones_are_shown() -> None:
     members = [
         member(f"server{number}", "primary", f"10.0.{number // 250}.{number % 250 + 1}")
         for number in range(page.MAX_ROWS + 20)

@@ -46,7 +46,7 @@ def test_how_servers_vote() -> None:
     assert votes_text({}) == "no votes"
 
 
-def test_what_a_secondary_has() -> None:
+def test_the_state_of_a_secondary() -> None:
     words = [standing({"behind": count}) for count in (0, 1, 2000)]
     assert words == ["up to date", "behind in 1 zone", "behind in 2,000 zones"]
     assert standing({"behind": 0, "refuses": True}) == "refuses all zones"

@@ -26,7 +26,7 @@ ORIGIN = from_text("zone.test.")
         ("SOA", "ns1 Hostmaster.panel.test. 4294967295 1 2\t3 4"),
     ],
 )
-def test_common_rdata_is_what_dnspython_reads(rrtype: str, text: str) -> None:
+def test_common_rdata_matches_dnspython(rrtype: str, text: str) -> None:
     origin = dns.name.from_wire(ORIGIN, 0)[0]
     known = dns.rdata.from_text("IN", rrtype, text, origin, relativize=False)
     assert plain_rdata(type_number(rrtype), text, ORIGIN) == known.to_wire(origin=origin)

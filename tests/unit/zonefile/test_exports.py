@@ -48,7 +48,7 @@ def test_a_name_instead_of_an_address_is_an_error() -> None:
     assert (len(found.problems), found.specials) == (1, [])
 
 
-def test_a_record_that_is_a_comment_is_told_if_its_name_has_no_address() -> None:
+def test_a_record_that_is_a_comment_is_reported_if_its_name_has_no_address() -> None:
     text = """\
 @ 60 IN SOA ns1 root 1 2 3 4 5
 ; shop.test. 3600 IN ALIAS lb.other.test.

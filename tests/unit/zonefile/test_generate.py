@@ -38,6 +38,6 @@ def test_one_line_stands_for_many(text: str, lines: list[str]) -> None:
         ("1-2 a${1 A b", "use the form"),
     ],
 )
-def test_what_stands_for_nothing(text: str, message: str) -> None:
+def test_invalid_generate_directives(text: str, message: str) -> None:
     with pytest.raises(ValueError, match=message):
         list(generate(text))

@@ -45,7 +45,7 @@ def test_entries(text: str, found: list[Entry]) -> None:
         (b"caf\xe9 ; gr\xfc\xdfe", "caf\\233 ; gr\\252\\223e"),
     ],
 )
-def test_octets_of_any_kind_are_text(data: bytes, text: str) -> None:
+def test_arbitrary_bytes_are_text(data: bytes, text: str) -> None:
     assert decode(data) == text
 
 
@@ -65,7 +65,7 @@ def test_octets_of_any_kind_are_text(data: bytes, text: str) -> None:
         (b'"Host";"Art";"Typ"\n', "a table"),
     ],
 )
-def test_what_is_exported_beside_zone_files_is_called_what_it_is(data: bytes, what: str) -> None:
+def test_other_exported_files_are_identified(data: bytes, what: str) -> None:
     assert re.search(what, other_format(data) or "")
 
 

@@ -36,7 +36,7 @@ NAME = ORIGIN.hex()
         ("DOA", "\\# 10 00000000000000010200", "00000000000000010200"),
     ],
 )
-def test_it_has_the_octets_that_bind_makes(rrtype: str, text: str, wire: str) -> None:
+def test_the_bytes_match_bind(rrtype: str, text: str, wire: str) -> None:
     assert read_rdata(type_number(rrtype), text, ORIGIN) == bytes.fromhex(wire)
 
 
@@ -53,6 +53,6 @@ def test_it_has_the_octets_that_bind_makes(rrtype: str, text: str, wire: str) ->
         ("A6", "64 ::1", "this prefix length must be followed by 2 fields"),
     ],
 )
-def test_what_it_is_not_has_a_reason(rrtype: str, text: str, why: str) -> None:
+def test_invalid_rdata_has_a_reason(rrtype: str, text: str, why: str) -> None:
     with pytest.raises(ValueError, match=why):
         read_rdata(type_number(rrtype), text, ORIGIN)

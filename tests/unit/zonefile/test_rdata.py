@@ -55,7 +55,7 @@ def test_rdata(rrtype: str, text: str, wire: bytes) -> None:
         ("TYPE129", "\\# 0", "TYPE129 is not a record type that a zone can contain"),
     ],
 )
-def test_what_is_no_rdata(rrtype: str, text: str, message: str) -> None:
+def test_invalid_rdata(rrtype: str, text: str, message: str) -> None:
     with pytest.raises(ValueError, match=message) as caught:
         parse_rdata(type_number(rrtype), text, ORIGIN)
     # The error message must always give a reason after the colon.
@@ -90,11 +90,11 @@ def test_rdata_and_back(rrtype: str, text: str) -> None:
         ("\u4f8b\u3048\u3002\u30c6\u30b9\u30c8.", b"\x0bxn--r8jz45g\x0axn--zckzah\0"),
     ],
 )
-def test_internationalised_names_beside_other_labels(text: str, wire: bytes) -> None:
+def test_internationalised_labels_mixed_with_others(text: str, wire: bytes) -> None:
     assert name_from_text(text, ORIGIN) == wire
 
 
-def test_a_name_that_idna_forbids_is_told() -> None:
+def test_a_name_that_idna_forbids_is_reported() -> None:
     with pytest.raises(ValueError, match="is not a valid internationalised name: "):
         name_from_text("\u2603.test.", None)
 
@@ -117,7 +117,7 @@ def test_no_rdata_raises_but_valueerror(rrtype: int, text: str) -> None:
     assert rdata_text(rrtype, wire)
 
 
-def test_a_digest_of_another_length_is_answered_but_written_by_nobody() -> None:
+def test_a_digest_of_another_length_is_served_but_never_written() -> None:
     tlsa, origin = type_number("TLSA"), ORIGIN
     rdata = read_rdata(tlsa, "3 1 1 AB cd", origin)
     assert rdata == b"\3\1\1\xab\xcd"

@@ -120,13 +120,13 @@ def test_problems_have_their_line(text: str, problems: list[tuple[int, str | Non
 
 
 @pytest.mark.parametrize("broken", ["b..c A 192.0.2.1", "b) A 192.0.2.1"])
-def test_records_behind_a_broken_line_are_not_those_of_the_name_before(broken: str) -> None:
+def test_records_after_a_broken_line_do_not_inherit_the_previous_name(broken: str) -> None:
     found, problems = read(f"a A 192.0.2.1\n{broken}\n MX 10 a\nc A 192.0.2.1\n")
     assert [to_text(each.owner) for each in found] == ["a.zone.test.", "c.zone.test."]
     assert [each.line for each in problems] == [2, 3]
 
 
-def test_what_is_sound_is_returned_beside_problems() -> None:
+def test_valid_records_are_returned_with_the_problems() -> None:
     found, problems = read("a A bad\nb A 192.0.2.1\n")
     assert found == [
         FileRRset(from_text("b.zone.test."), RRset(1, 300, (b"\xc0\0\2\1",)), 2, "f.zone")
@@ -182,7 +182,7 @@ def test_the_zone_is_the_owner_of_the_soa(text: str, apex: str) -> None:
     assert (found.apex and to_text(found.apex), found.problems) == (apex, [])
 
 
-def test_a_file_that_names_nothing_is_told_of_once() -> None:
+def test_a_file_that_names_nothing_is_reported_once() -> None:
     (problem,) = whole(f"@ 60 {SOA}\nwww A 192.0.2.1\n").problems
     assert problem.message.startswith("the file has relative names but no $ORIGIN: @ 60")
     (problem,) = whole(" A 192.0.2.1\n").problems
@@ -206,12 +206,12 @@ def test_a_file_that_names_nothing_is_told_of_once() -> None:
          ["a. 60 A", "b. 60 A", "c. 60 A"]),
     ],
 )  # fmt: skip
-def test_ttls_are_those_of_the_file(text: str, records: list[str]) -> None:
+def test_ttls_come_from_the_file(text: str, records: list[str]) -> None:
     found = whole(text)
     assert (lines_of(found), found.problems) == (records, [])
 
 
-def test_a_record_before_any_ttl_is_told() -> None:
+def test_a_record_before_any_ttl_is_reported() -> None:
     (problem,) = whole("a. A 192.0.2.1").problems
     assert problem.message.startswith(
         "this record has no TTL, and no default is set: begin the file with $TTL 3600"
@@ -252,13 +252,13 @@ CUT = "this line has an unquoted TXT value, which ends at a semicolon and is spl
         ("a. A 192.0.2.1\nb. TXT v=spf1 mx", [f"2:1: warning: {CUT}"]),
     ],
 )  # fmt: skip
-def test_what_was_meant_is_told(text: str, told: list[str]) -> None:
+def test_the_intended_name_is_suggested(text: str, told: list[str]) -> None:
     found = whole(text, default_ttl_seconds=60)
     said = (*found.problems, *found.remarks)
     assert [str(each).removeprefix("f.zone:") for each in said] == told
 
 
-def test_generated_records_and_those_of_other_files() -> None:
+def test_generated_and_included_records() -> None:
     files = {
         "sub/hosts": (b"www A 192.0.2.1\n$ORIGIN other.test.\n@ A 192.0.2.2\n$INCLUDE more\n"),
         "more": b"a A bad\n",
@@ -295,7 +295,7 @@ def test_files_that_include_each_other_end() -> None:
     assert problem.message.startswith("f.zone includes itself")
 
 
-def test_what_is_of_no_dns_type_is_told_apart() -> None:
+def test_a_non_dns_type_is_distinguished() -> None:
     found = whole(f"$ORIGIN a.test.\n@ {SOA}\n@ ALIAS www.other.test.\nwww A 192.0.2.1\n")
     ((owner, special),) = found.specials
     assert to_text(owner) == "a.test."
@@ -341,7 +341,7 @@ www 300 CNAME web.hoster.test
 """
 
 
-def test_short_names_beside_complete_ones_are_those_of_the_zone() -> None:
+def test_relative_names_among_absolute_ones_belong_to_the_zone() -> None:
     found = read_zone(EXPORT, "export", None)
     assert not found.problems
     records = [
@@ -411,7 +411,9 @@ CUT, ODD, WEB = "unquoted TXT value", "cannot parse", "URL, port or IP address"
         ("A 192.0.2.1", None),
     ],
 )
-def test_a_record_is_told_if_it_was_meant_otherwise(record: str, told: str | None) -> None:
+def test_a_record_is_reported_if_it_was_probably_meant_otherwise(
+    record: str, told: str | None
+) -> None:
     rrtype, text = record.split(" ", 1)
     found = remark(type_number(rrtype), text)
     assert found is None if told is None else told in (found or "")

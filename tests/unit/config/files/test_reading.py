@@ -87,7 +87,7 @@ def test_many_files_are_read_alike_with_and_without_the_extension(
     assert len(quick) == len(paths) - 1
 
 
-def test_what_is_no_regular_file(directory: Path) -> None:
+def test_a_path_that_is_not_a_regular_file(directory: Path) -> None:
     reader = Reader()
     folder = str(directory / "d.zone")
     assert reader.read(folder) == (stamp(folder), reading.read_file(folder))
@@ -101,7 +101,7 @@ def test_what_is_no_regular_file(directory: Path) -> None:
     reader.close()
 
 
-def test_what_hangs_is_given_up(directory: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_hanging_read_times_out(directory: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(reading, "_SECONDS", 0.05)
     monkeypatch.setattr(reading, "_FIND_SECONDS", 0.05)
     pipe = str(directory / "pipe")

@@ -72,7 +72,7 @@ def _short_rest(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(watch, "REST_SECONDS", 0.2)
 
 
-async def test_of_many_files_the_first_are_told(
+async def test_of_many_files_the_first_are_reported(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
     monkeypatch.setattr(watch, "_MAX_LOGGED_FILES", 1)
@@ -143,7 +143,7 @@ async def test_a_file_is_left_alone_while_it_is_written(
     assert len(stage.read) == 1
 
 
-async def test_what_changed_before_the_watch_began_is_seen(tmp_path: Path) -> None:
+async def test_changes_before_the_watch_began_are_detected(tmp_path: Path) -> None:
     stage = Stage(tmp_path)
     stage.main.write_text("changed early")
     async with watched(stage):
@@ -191,7 +191,7 @@ async def test_a_file_that_is_gone_is_a_change_and_comes_back(tmp_path: Path) ->
         (KeyError(), "KeyError()"),
     ],
 )
-async def test_whatever_ends_a_watch_is_told_once_and_files_are_followed(
+async def test_a_failed_watch_is_reported_once_and_files_are_still_followed(
     error: Exception,
     told: str,
     tmp_path: Path,
@@ -260,7 +260,7 @@ async def test_a_directory_whose_name_is_not_utf_8_is_looked_at(
         assert (await stage.next())[0] == "two, longer"
 
 
-async def test_a_directory_that_is_made_anew_is_watched_again(
+async def test_a_recreated_directory_is_watched_again(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     # Disable polling, so that only an inotify event can reveal the last change.

@@ -48,7 +48,7 @@ def test_the_first_list_that_has_a_domain_decides(
     st.dictionaries(st.sampled_from("abcd"), _domains),
     st.dictionaries(st.sampled_from("abcd"), _domains),
 )
-def test_other_lists_follow_with_what_differs(
+def test_other_lists_are_applied_as_a_difference(
     old: dict[str, dict[Name, Profile]], new: dict[str, dict[Name, Profile]]
 ) -> None:
     before, after = (
@@ -57,7 +57,7 @@ def test_other_lists_follow_with_what_differs(
     assert _names(followed(merged(before), before, after)) == _first(list(new.values()))
 
 
-def test_very_different_lists_are_merged_anew() -> None:
+def test_very_different_lists_are_merged_from_scratch() -> None:
     names = [from_text(f"{number}.test.") for number in range(300)]
     few, many = DomainMap.of({ONE: DEFAULT}), DomainMap.of(dict.fromkeys(names, DEFAULT))
     assert followed(few, {"file": few}, {"file": many}) is many
@@ -77,7 +77,7 @@ def test_who_decides_about_a_domain() -> None:
     assert claim(lists, THREE) is None
 
 
-def test_a_list_beside_another_configuration() -> None:
+def test_a_list_with_another_configuration() -> None:
     domains = DomainMap.of({ONE: DEFAULT, TWO: DEFAULT, THREE: PARKED})
     new = Profile("default", contents("", "other.test."))
     both = {"default": new, "parked": PARKED}
@@ -97,7 +97,7 @@ def test_a_domain_that_was_added_goes_with_its_profile() -> None:
     assert _names(fitted(domains, {"default": DEFAULT}, ())) == {ONE: "default"}
 
 
-def test_a_source_contests_what_those_before_it_have_otherwise() -> None:
+def test_a_source_conflicts_with_differing_entries_of_earlier_sources() -> None:
     lists = {"one": DomainMap.of({ONE: DEFAULT, TWO: DEFAULT}), "two": DomainMap.of({ONE: PARKED})}
     (found,) = contested(lists, "two", lists["two"])
     assert (found[0], found[1].source) == (ONE, "one")

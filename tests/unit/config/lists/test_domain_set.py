@@ -67,7 +67,7 @@ def test_a_single_list_is_the_whole_map() -> None:
     assert read.lists["list"] is read.domains
 
 
-def test_a_later_reading_shares_the_memory_and_tells_the_same() -> None:
+def test_a_later_read_shares_memory_and_reports_the_same_problems() -> None:
     items = "- {names: [a.test]}\n- {file: list}\n- {profile: parked, file: more}\n"
     first = _Result(items, list="b.test\nc.test\n", more="d.test\ne.test\n")
     again, anew = (
@@ -119,7 +119,7 @@ def test_a_name_that_stands_twice_keeps_its_first_profile() -> None:
     ]
 
 
-def test_of_many_bad_lines_the_first_are_told_and_the_number_of_all() -> None:
+def test_the_first_bad_lines_are_reported_with_the_total() -> None:
     result = _Result("- {file: list}\n", list="own.test\n" * (MAX_REPORTED + 1))
     assert len(result.bad_lines) == MAX_REPORTED + 1
     assert result.bad_lines[-1] == (
@@ -138,7 +138,7 @@ def test_a_server_leaves_out_a_name_that_a_zone_has_wherever_it_stands(tmp_path:
         load(path)
 
 
-def test_websites_without_their_domain_are_told_once() -> None:
+def test_websites_without_their_domain_are_reported_once() -> None:
     said = _Result("- {file: list}", list="www.a.test\nb.test\nwww.b.test\nwww.c.test\n").said
     (told,) = [line for line in said if "looks like a website" in line]
     assert "www.a.test looks like a website; its mail domain a.test" in told
@@ -146,7 +146,7 @@ def test_websites_without_their_domain_are_told_once() -> None:
     assert _Result("- {file: list}", list="b.test\nwww.b.test\n").said == []
 
 
-def test_a_list_of_another_kind_is_told_once() -> None:
+def test_a_list_of_another_kind_is_reported_once() -> None:
     result = _Result("- {file: list}\n", list='["a.test",\n"b.test"]\n')
     assert result.domains == {}
     ((line, message),) = result.bad_lines

@@ -101,7 +101,7 @@ def test_a_comment_ends_with_its_line(end: str) -> None:
         "a\\",
     ],
 )
-def test_a_bad_line_is_told_with_its_number_and_costs_no_other(line: str) -> None:
+def test_a_bad_line_is_reported_with_its_number_and_costs_no_other(line: str) -> None:
     found = _parsed(f"good.test\n{line}\nbetter.test\n".encode())
     assert [number for number, _ in found.errors] == [2]
     assert found.names == [from_text("good.test"), from_text("better.test")]
@@ -144,7 +144,7 @@ LINES = (
     # Chunk sizes. They exceed the length of any name, because a longer line would be truncated.
     st.tuples(st.integers(400, 900), st.integers(400, 500)),
 )
-def test_pieces_of_any_size_say_what_the_lines_say_alone(
+def test_chunks_of_any_size_parse_like_single_lines(
     lines: list[str], line_end: str, last: str, sizes: tuple[int, int]
 ) -> None:
     data = ("\ufeff" + line_end.join(lines) + last).encode()
@@ -203,7 +203,7 @@ def test_all_domains_share_the_object_of_their_profile(tmp_path: Path) -> None:
     assert {id(profile) for profile in config.domains.values()} == {id(config.profiles["default"])}
 
 
-def test_a_tolerant_load_keeps_the_good_lines_and_tells_of_the_bad_ones(tmp_path: Path) -> None:
+def test_a_tolerant_load_keeps_the_good_lines_and_reports_the_bad_ones(tmp_path: Path) -> None:
     path = _configuration(tmp_path, b"one.test\nsingle\nexample.com\ntwo.test\none.test\n")
     loaded = load(path, tolerant=True)
     assert set(loaded.config.domains) == {from_text("one.test"), from_text("two.test")}
@@ -229,7 +229,7 @@ def test_a_tolerant_load_still_refuses_every_other_error(tmp_path: Path) -> None
 
 
 @pytest.mark.parametrize("count", [100, 101])
-def test_the_first_hundred_of_a_kind_are_told_and_then_the_total(
+def test_the_first_hundred_of_a_kind_are_reported_and_then_the_total(
     tmp_path: Path, count: int
 ) -> None:
     bad = [b"bad%d" % n for n in range(count)]
@@ -276,7 +276,7 @@ def test_more_profiles_or_names_than_there_are_numbers_for(
     )
 
 
-def test_what_cannot_be_on_a_line_is_an_odd_name() -> None:
+def test_a_name_that_cannot_be_on_a_line_is_rejected() -> None:
     written = domains.written_lines(["one.test ", b"two.test", "a\nb.test", "c.test#d", None, 7])
     found = _parsed(written)
     assert [to_text(name) for name in found.names] == ["one.test.", "two.test."]

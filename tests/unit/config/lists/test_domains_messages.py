@@ -21,7 +21,7 @@ from rrdns.config.lists.domains import parse_domain_file
         (f"{'b ' * 400}b", " is not a domain name"),
     ],
 )
-def test_what_stands_there_instead_of_a_domain(line: str, said: str) -> None:
+def test_messages_for_text_that_is_not_a_domain(line: str, said: str) -> None:
     ((_, message),) = next(parse_domain_file(line.encode())).errors
     assert said in message.replace("'", "")
     assert len(message) < 200

@@ -55,7 +55,7 @@ def test_domains_whose_profile_is_gone_are_counted_and_left_out() -> None:
     assert (dict(domains), lost) == ({}, 3)
 
 
-def test_a_text_is_written_anew_when_changes_are_much_of_it() -> None:
+def test_a_text_is_rewritten_when_changes_make_up_much_of_it() -> None:
     default = PROFILES["default"]
     text = b"".join(whole_text(DomainMap.of(dict.fromkeys(NAMES, default))))
     change = change_text({NAMES[0]: default}, [])

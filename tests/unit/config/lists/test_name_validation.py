@@ -20,7 +20,7 @@ ONE, TWO, ZONE = (from_text(f"{name}.test.") for name in ("one", "two", "zone"))
 TAKEN = {ZONE: "is already configured as a zone"}
 
 
-def test_good_names_count_and_odd_ones_are_told() -> None:
+def test_valid_names_count_and_invalid_ones_are_reported() -> None:
     texts = {None: b"one.test\n*.test\nzone.test\n", "parked": b"two.test\none.test\n"}
     domains, odd = read_texts(texts, PROFILES, "default", TAKEN)
     assert domains == {ONE: DEFAULT, TWO: PARKED}
@@ -32,7 +32,7 @@ def test_good_names_count_and_odd_ones_are_told() -> None:
     ]
 
 
-def test_another_sources_domains_with_another_profile_are_told() -> None:
+def test_another_sources_domains_with_another_profile_are_reported() -> None:
     lists = {
         "configuration": DomainMap.of({ONE: DEFAULT, TWO: DEFAULT}),
         "domains.txt": DomainMap.of({ONE: DEFAULT, TWO: PARKED}),
@@ -73,17 +73,17 @@ def test_domains_of_a_profile_that_is_not_there() -> None:
         ('"\x1b[31ma.test"', '"?[31ma.test" is in quotes'),
     ],
 )
-def test_what_exports_have_beside_names_is_told(line, why):
+def test_extra_text_in_exports_is_reported(line, why):
     _, odd = read_texts({None: f"one.test\n{line}\n".encode()}, PROFILES, "default", {})
     assert (odd.count, why in odd.first[0]) == (1, True)
 
 
-def test_the_first_odd_names_are_told_and_all_are_counted() -> None:
+def test_the_first_invalid_names_are_reported_and_all_are_counted() -> None:
     _, odd = read_texts({None: b"odd\n" * (MAX_REPORTED + 5)}, PROFILES, "default", {})
     assert (odd.count, len(odd.first)) == (MAX_REPORTED + 5, MAX_REPORTED)
 
 
-def test_a_change_adds_what_is_new() -> None:
+def test_a_change_adds_new_names() -> None:
     lists = {"api": DomainMap.of({ONE: DEFAULT})}
     written = ["One.test.", "two.test", "TWO.test", "not a name", "zone.test"]
     done = read_change(written, DEFAULT, "api", lists, TAKEN, {})
@@ -98,28 +98,28 @@ def test_a_change_adds_what_is_new() -> None:
     }
 
 
-def test_the_website_of_a_domain_that_is_not_there_is_told() -> None:
+def test_the_website_of_a_domain_that_is_not_there_is_reported() -> None:
     lists = {"api": DomainMap.of({ONE: DEFAULT})}
     names = ["www.one.test", "www.two.test", "www.three.test", "three.test"]
     (said,) = read_change(names, DEFAULT, "api", lists, {}, {}).warnings
     assert said == "www.two.test looks like a website; its mail domain two.test is not listed"
 
 
-def test_a_change_removes_what_is_there() -> None:
+def test_a_change_removes_existing_names() -> None:
     lists = {"api": DomainMap.of({ONE: DEFAULT})}
     done = read_change(["one.test", "two.test", "zone.test"], None, "api", lists, TAKEN, {})
     assert (done.changed, done.same, done.refused) == ({ONE: None}, 2, [])
     assert read_change(["one.test"], None, "api", lists, {}, {ONE: None}).same == 1
 
 
-def test_what_is_removed_here_and_stands_elsewhere_is_told() -> None:
+def test_a_removed_name_that_another_source_lists_is_reported() -> None:
     lists = {"domains.txt": DomainMap.of({ONE: PARKED}), "api": DomainMap.of({ONE: PARKED})}
     done = read_change(["one.test"], None, "api", lists, {}, {})
     assert (done.changed, done.refused) == ({ONE: None}, [])
     assert done.warnings == ["one.test is still served, because domains.txt also lists it"]
 
 
-def test_what_another_source_says_stands() -> None:
+def test_entries_of_another_source_stay() -> None:
     lists = {"domains.txt": DomainMap.of({ONE: PARKED}), "api": NO_DOMAINS}
     (refused,) = read_change(["one.test"], DEFAULT, "api", lists, {}, {}).refused
     assert refused == (

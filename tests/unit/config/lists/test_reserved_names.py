@@ -43,7 +43,7 @@ moved NS ns.elsewhere.test.
     }
 
 
-def test_zones_in_force_take_their_names_whether_packed_or_not() -> None:
+def test_active_zones_reserve_their_names_whether_packed_or_not() -> None:
     zones = ZoneMap({APEX: Zone(APEX, ZONES[APEX])}).changed({SHOP: Zone(SHOP, PLAIN, WHOLE)})
     assert taken_by(zones) == taken_names(ZONES) | {SHOP: "is already configured as a zone"}
 

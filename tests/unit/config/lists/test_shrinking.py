@@ -37,14 +37,14 @@ def test_more_than_a_tenth_and_more_than_twenty(before: int, gone: int, said: st
     assert why_held_back(text, new, 10) == said
 
 
-def test_what_came_does_not_make_up_for_what_went() -> None:
+def test_additions_do_not_offset_removals() -> None:
     assert why_held_back(_domains(*range(100)), _domains(*range(50, 200)), 10) is not None
     assert why_held_back(_domains(*range(100)), _domains(*range(50, 200)), 50) is None
     # A very short list may be replaced completely without being held back.
     assert why_held_back(_domains(1, 2), _domains(3), 10) is None
 
 
-def test_domains_that_have_become_whole_zones_are_not_gone() -> None:
+def test_domains_that_have_become_hosted_zones_are_not_gone() -> None:
     old = _domains(*range(100))
     assert why_held_back(old, NO_DOMAINS, 10, old) is None
     assert why_held_back(old, _domains(*range(40)), 10, _domains(*range(40, 90))) is None
@@ -109,6 +109,6 @@ def test_zones_and_domains_that_vanish_from_a_configuration(tmp_path: Path) -> N
         (Counts(100, 0, 100), True),
     ],
 )
-def test_counts_tell_whether_to_look_closer(now: Counts, may_have: bool) -> None:
+def test_counts_decide_whether_to_compare_in_detail(now: Counts, may_have: bool) -> None:
     assert Counts(100, 1, 100).may_have_lost(now, 10) is may_have
     assert not Counts(0, 0, 0).may_have_lost(now, 10)

@@ -4,7 +4,7 @@ from rrdns.config.lists.websites import about_websites, websites
 from rrdns.model.names import from_text
 
 
-def test_a_website_without_its_domain_is_told() -> None:
+def test_a_website_without_its_domain_is_reported() -> None:
     listed = [from_text(name) for name in ("www.a.test", "www.b.test", "b.test", "www.test", "x.y")]
     found = websites(listed, dict.fromkeys(listed, 1).get)
     assert found == listed[:1]

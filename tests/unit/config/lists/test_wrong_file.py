@@ -46,7 +46,7 @@ NAMES = [f"customer{number}.test" for number in range(3000)]
         (b'"a.test"\n"b.test"\n', "in quotes"),
     ],
 )
-def test_what_a_file_is(data: bytes, said: str) -> None:
+def test_file_type_detection(data: bytes, said: str) -> None:
     assert said in (what_else(data) or "")
 
 

@@ -31,7 +31,7 @@ def _answer(question: bytes) -> bytes:
     return reply.to_wire()
 
 
-async def test_it_asks_over_udp_and_over_tcp() -> None:
+async def test_it_queries_over_udp_and_tcp() -> None:
     async def serve(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         size = int.from_bytes(await reader.readexactly(2), "big")
         reply = _answer(await reader.readexactly(size))
@@ -57,7 +57,7 @@ async def test_it_asks_over_udp_and_over_tcp() -> None:
         assert records(zone, SOA, APEX)
 
 
-async def test_nobody_there_is_none() -> None:
+async def test_an_absent_server_gives_none() -> None:
     with socket.socket() as busy:
         busy.bind(("127.0.0.1", free_port()))
         where = Endpoint(*busy.getsockname())

@@ -85,7 +85,7 @@ async def test_a_truncated_reply_is_fetched_over_tcp() -> None:
             await answers
 
 
-async def test_nobody_there_is_no_reply() -> None:
+async def test_an_absent_server_gives_no_reply() -> None:
     with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as silent:
         silent.bind(("127.0.0.1", free_port()))
         where = Endpoint(*silent.getsockname())
@@ -98,7 +98,7 @@ def test_the_interface_of_a_link_local_resolver_is_heeded():
     assert (family, place) == (socket.AF_INET6, ("fe80::1", 53, 0, socket.if_nametoindex("lo")))
 
 
-async def test_what_this_machine_knows_of_a_silence_is_told() -> None:
+async def test_a_known_local_cause_of_a_missing_reply_is_reported() -> None:
     with socket.socket() as busy, socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as silent:
         busy.bind(("127.0.0.1", free_port()))
         where = Endpoint(*busy.getsockname())

@@ -64,7 +64,7 @@ async def test_the_next_resolver_takes_the_place_of_one_that_gives_no_answers(mo
             await DnsClient(bad.endpoint, 10_000, (bad.endpoint,)).check()
 
 
-def test_the_resolvers_of_this_machine_are_those_that_the_c_library_takes(tmp_path):
+def test_the_system_resolvers_match_the_c_library(tmp_path):
     file = tmp_path / "resolv.conf"
     file.write_text(
         "# nameserver 192.0.2.1\n; x\nsearch test\noptions edns0 rotate\nnameserver\n"
@@ -100,7 +100,7 @@ async def test_questions_are_spread_evenly() -> None:
     assert loop.time() - begun >= 0.029
 
 
-async def test_what_many_need_is_worked_out_once() -> None:
+async def test_concurrent_callers_share_one_call() -> None:
     worked: list[str] = []
 
     async def work_out(key: str) -> str:

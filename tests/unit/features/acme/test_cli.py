@@ -11,7 +11,7 @@ def test_a_challenge_is_answered(rrdns, stub):
     assert stub.bodies == [{"texts": ["one", "two"], "for": "5m"}] * 2
 
 
-def test_a_server_that_refuses_it_is_told(rrdns, stub):
+def test_a_server_that_refuses_it_is_reported(rrdns, stub):
     refusal = "203.0.113.53:53 refused the update: NOTAUTH"
     stub.replies["PUT", "/api/v1/acme/mx1.example.com"] = 200, {"ok": True, "troubles": [refusal]}
     result = rrdns("acme", "mx1.example.com", "one")

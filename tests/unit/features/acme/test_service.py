@@ -70,7 +70,7 @@ async def carried_out(acme, *changes, seconds=0):
     return await answered
 
 
-async def test_an_update_is_answered_when_it_is_in_force():
+async def test_an_update_is_answered_once_it_is_applied():
     one, two = Change(MX1, b"\x03one"), Change(MX1, b"\x03two")
     async with started() as (publisher, acme):
         assert await carried_out(acme, one, two) == NOERROR
@@ -82,7 +82,7 @@ async def test_an_update_is_answered_when_it_is_in_force():
     assert await carried_out(acme, one) == SERVFAIL
 
 
-async def test_what_another_server_passes_on_ends_when_it_ends_there():
+async def test_a_forwarded_record_expires_with_the_original():
     async with started() as (publisher, acme):
         assert await carried_out(acme, Change(MX1, b"\x03one"), seconds=1) == NOERROR
         async with asyncio.timeout(30):
@@ -94,7 +94,7 @@ async def test_what_another_server_passes_on_ends_when_it_ends_there():
     ("host", "text"),
     [("www.example.com", "x"), ("a..b", "x"), ("mx1.example.com", ""), ("mx1.example.com", "\n")],
 )
-async def test_what_is_no_host_or_no_text_is_refused(host, text):
+async def test_an_invalid_host_or_text_is_rejected(host, text):
     async with started() as (_, acme):
         with pytest.raises(RrdnsError):
             await acme.set_texts(host, [text], 60)

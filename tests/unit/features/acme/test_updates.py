@@ -97,7 +97,7 @@ def test_a_name_that_leads_nowhere_is_no_hosts():
     assert read_update(broken, query, ZONE).rcode == REFUSED
 
 
-def test_what_is_passed_on_is_read_again():
+def test_a_forwarded_update_round_trips():
     changes = Change(MX1, b"\x03one"), Change(MX1, b"\x03two", GONE), Change(MX1, b"", ALL_GONE)
     packet = write_update(Update(NOERROR, APEX, changes), 599.5, 7)
     query = scan(packet)
@@ -107,7 +107,7 @@ def test_what_is_passed_on_is_read_again():
     assert (found.changes, found.seconds) == (changes, 600)
 
 
-def test_texts_are_laid_beside_the_operators_own():
+def test_texts_are_added_to_the_operators_own():
     owner, text = b"\x0f_acme-challenge\x03mx1", (MX1, b"\x03one")
     laid = with_texts(ZONE, [text], ())
     assert laid.contents.rrsets[owner][TXT].rdatas == (b"\x04ours", b"\x03one")

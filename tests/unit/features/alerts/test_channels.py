@@ -453,5 +453,5 @@ async def test_without_a_mail_server_the_program_is_tried(
         await Mail(["root"]).send(MESSAGE)
 
 
-def test_what_a_service_may_do_is_known() -> None:
+def test_the_permissions_of_a_service_are_known() -> None:
     assert alerthooks._may_gain_privileges() in (True, False)

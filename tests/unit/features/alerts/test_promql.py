@@ -63,7 +63,7 @@ def fired(name: str, given: list[Series], interval: int, end: int) -> Iterator[l
 
 
 @pytest.mark.parametrize("case", ALERT_CASES, ids=lambda case: case["name"])
-def test_alerts_fire_when_those_of_prometheus_do(case: Mapping[str, Any]) -> None:
+def test_alerts_fire_as_in_prometheus(case: Mapping[str, Any]) -> None:
     given = [series(entry) for entry in case["input_series"]]
     expected: dict[str, dict[int, Any]] = {}
     for one in case["alert_rule_test"]:

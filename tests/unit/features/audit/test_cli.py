@@ -37,7 +37,7 @@ def test_findings_in_each_form(rrdns: Rrdns) -> None:
         (("--file", "{}/empty"), 2, "there is no domain to audit"),
     ],
 )
-def test_what_cannot_be_audited_is_told(
+def test_names_that_cannot_be_audited_are_reported(
     rrdns: Rrdns, tmp_path: Path, words: tuple[str, ...], code: int, said: str
 ) -> None:
     (tmp_path / "listed").write_text("shop.test gold\n")

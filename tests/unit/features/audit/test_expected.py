@@ -37,7 +37,7 @@ def _config() -> Config:
     return config
 
 
-def test_a_profile_says_what_its_domains_should_have() -> None:
+def test_a_profile_defines_the_expected_records_of_its_domains() -> None:
     config = _config()
     found = expected(config, config.profiles["default"])
     mx1, mx2 = from_text("mx1.example.com."), from_text("mx2.example.com.")
@@ -48,7 +48,7 @@ def test_a_profile_says_what_its_domains_should_have() -> None:
     assert not found.takes_no_mail
 
 
-def test_a_whole_zone_has_the_name_servers_that_it_names() -> None:
+def test_a_hosted_zone_has_the_name_servers_that_it_names() -> None:
     config = _config()
     profile = config.profiles["default"]
     servers = RRset(NS, 60, (from_text("ns.panel.test.").upper(),))

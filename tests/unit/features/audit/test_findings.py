@@ -58,7 +58,7 @@ def test_mx_records_are_compared_with_the_profile(observed: Observed, found: lis
     assert codes(observed) == found
 
 
-def test_a_domain_that_our_servers_lack_is_told() -> None:
+def test_a_domain_that_our_servers_lack_is_reported() -> None:
     served = replace(EXPECTED, nameservers=frozenset({MX1}))
     failed = Observed(Outcome.FAILED, "SERVFAIL", delegation=frozenset({MX1}))
     (finding,) = judge(DOMAIN, served, failed)
@@ -81,7 +81,7 @@ def test_a_domain_that_should_take_no_mail_says_so() -> None:
         assert codes(Observed(Outcome.NO_DATA, has_address=has_address), NO_MAIL) == found
 
 
-def test_an_alias_of_ours_is_ours_but_told() -> None:
+def test_an_alias_of_our_host_counts_as_ours_but_is_reported() -> None:
     alias = replace(seen((10, FOREIGN), (20, MX2)), aliases={FOREIGN: MX1})
     (finding,) = judge(DOMAIN, EXPECTED, alias)
     assert finding.code is Code.MX_ALIAS
@@ -110,7 +110,7 @@ def test_the_text_distinguishes_a_typo_from_a_bypass(wrong, why):
         assert (finding.code, why in finding.text) == (Code.MX_NONE_OF_OURS, True)
 
 
-def test_the_text_says_what_to_publish() -> None:
+def test_the_text_names_the_record_to_publish() -> None:
     (finding,) = judge(DOMAIN, EXPECTED, seen((10, MX1)))
     assert "customer.test" in finding.text
     assert finding.text.endswith("Add: 20 mx2.example.com.")
@@ -149,7 +149,7 @@ def test_a_delegation_to_us_is_compared(
     assert codes(replace(GOOD, delegation=frozenset(servers), ds=ds, dnskeys=keys)) == found
 
 
-def test_what_validation_refuses_is_told_once() -> None:
+def test_a_validation_failure_is_reported_once() -> None:
     bogus = replace(GOOD, bogus=True)
     assert codes(bogus) == ["unanswered"]
     delegated = replace(bogus, delegation=frozenset({NS1, NS2}), ds=(GOOD_DS,))
@@ -167,7 +167,7 @@ def test_a_ds_is_the_digest_of_a_key() -> None:
     assert not matches(DOMAIN, GOOD_DS, [])
 
 
-def test_severities_are_those_of_the_documentation() -> None:
+def test_severities_match_the_documentation() -> None:
     by_severity = {
         severity: {str(code) for code in Code if code.severity is severity} for severity in Severity
     }

@@ -17,7 +17,7 @@ def test_exceptions_are_a_domain_and_a_code_a_line() -> None:
     assert not NO_EXCEPTIONS.cover(CUSTOMER, "gone")
 
 
-def test_a_wrong_exception_is_told_with_its_line() -> None:
+def test_a_wrong_exception_is_reported_with_its_line() -> None:
     text = "customer.test\ncustomer.test mx-forein\na..b gone\ncustomer.test gone\n"
     exceptions, problems = read_exceptions(text.encode(), "exceptions.txt")
     assert [str(problem).split(": ", 1)[0] for problem in problems] == [
@@ -70,7 +70,7 @@ def test_the_first_column_of_a_table_has_the_domains(text):
         assert _read(text, encoding) == ({CUSTOMER: None, OTHER: "parked"}, [])
 
 
-def test_a_heading_is_told_and_the_rest_is_read():
+def test_a_heading_is_reported_and_the_rest_is_read():
     found, told = _read("Domain;Name\ncustomer.test;x\nhttps://a.test/\n;x\n")
     assert (list(found), len(told)) == ([CUSTOMER], 3)
     assert told[-1] == "4: the line does not start with a domain"
@@ -85,12 +85,12 @@ def test_a_heading_is_told_and_the_rest_is_read():
         ('["customer.test"]', "this is JSON"),
     ],
 )
-def test_what_is_no_list_is_told_once(text, kind):
+def test_a_file_that_is_not_a_list_is_reported_once(text, kind):
     found, (told,) = _read(text)
     assert (found, kind in told) == ({}, True)
 
 
-def test_a_line_in_another_encoding_is_told_alone():
+def test_a_line_in_another_encoding_is_reported_alone():
     found, told = _read("customer.test\nbücher.test\n", "latin-1")
     assert (found, told[0][:17]) == ({CUSTOMER: None}, "2: not UTF-8 text")
 

@@ -9,7 +9,7 @@ from rrdns.features.audit import __main__ as survey
 from rrdns.model.names import from_text
 
 
-def test_it_runs_only_while_nobody_else_wants_the_core(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_it_runs_at_idle_priority(monkeypatch: pytest.MonkeyPatch) -> None:
     asked: list[object] = []
 
     def refused(*words: object) -> None:

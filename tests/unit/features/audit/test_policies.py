@@ -91,7 +91,7 @@ def test_receivers_take_no_spf_that_is_broken() -> None:
         assert finding.text.endswith(f"Fix this: {end}")
 
 
-def test_an_include_without_effect_and_plus_all_are_told() -> None:
+def test_an_include_without_effect_and_plus_all_are_reported() -> None:
     include = from_text("_spf.example.com.")
 
     def text(spf, wanted):
@@ -117,7 +117,7 @@ def test_an_include_without_effect_and_plus_all_are_told() -> None:
     assert text(open_network, None).endswith("Remove ip4:0.0.0.0/0.")
 
 
-def test_mailboxes_that_take_mail_from_anybody_are_told() -> None:
+def test_mailboxes_that_take_mail_from_anybody_are_reported() -> None:
     microsoft = SpfRecord("...", frozenset({from_text("spf.protection.outlook.com.")}))
     (finding,) = judge(DOMAIN, EXPECTED, replace(GOOD, spf=microsoft))
     assert (finding.code, finding.severity) == (Code.BYPASS, Severity.INFO)
@@ -127,6 +127,6 @@ def test_mailboxes_that_take_mail_from_anybody_are_told() -> None:
     assert codes(replace(seen((0, ROOT)), spf=microsoft), NO_MAIL) == []
 
 
-def test_a_ttl_over_a_day_is_told() -> None:
+def test_a_ttl_over_a_day_is_reported() -> None:
     assert codes(replace(GOOD, mx_ttl_seconds=86_400)) == []
     assert codes(replace(GOOD, mx_ttl_seconds=86_401)) == ["ttl"]

@@ -41,7 +41,7 @@ async def test_mx_records_and_their_ttl() -> None:
     assert (seen.aliases, seen.spf, seen.sts) == ({}, None, None)
 
 
-async def test_a_long_ttl_is_asked_of_the_domains_own_server(
+async def test_a_long_ttl_is_verified_at_the_domains_own_server(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     mx = Record(DOMAIN, MX, 172_800, b"\0\x0a" + MX1)
@@ -75,7 +75,7 @@ async def test_a_domain_without_mx_and_one_that_is_gone() -> None:
             assert (await inspector.inspect(DOMAIN, EXPECTED)).failure == "SERVFAIL"
 
 
-async def test_an_exchange_that_is_an_alias_is_told_with_its_end() -> None:
+async def test_an_exchange_that_is_an_alias_is_reported_with_its_end() -> None:
     seen = await _look(
         "shop.test. 300 MX 10 a.shop.test.", "a.shop.test. 300 CNAME mx1.example.com."
     )

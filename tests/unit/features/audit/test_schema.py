@@ -12,7 +12,7 @@ def read(keys: str) -> AuditSettings:
     return audit_settings(checked.root.audit, "/etc/rrdns")
 
 
-def test_without_a_resolver_the_server_asks_nobody() -> None:
+def test_without_a_resolver_the_server_sends_no_queries() -> None:
     found = audit_settings(AuditModel(), "/etc/rrdns")
     assert found == AuditSettings(exceptions_file="/etc/rrdns/audit-exceptions.txt")
 

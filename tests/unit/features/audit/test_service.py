@@ -110,7 +110,7 @@ async def test_a_resolver_that_is_away_costs_the_audit_alone(
         assert part.audit.report is None
 
 
-async def test_what_breaks_an_audit_is_told_and_ends_it_alone(
+async def test_an_error_is_reported_and_ends_only_the_audit(
     config: Config, caplog: pytest.LogCaptureFixture, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     with fake_resolver(*RECORDS) as resolver:

@@ -77,7 +77,7 @@ async def test_a_record_without_an_end_is_left_after_eleven_questions():
         ("v=spf1 a:many.test -all", ""),
     ],
 )  # fmt: skip
-async def test_what_makes_receivers_refuse_a_record(spf, mistake):
+async def test_records_that_receivers_reject(spf, mistake):
     more = [
         "shop.test. 300 A 192.0.2.1",
         "shop.test. 300 MX 10 mx1.example.com.",

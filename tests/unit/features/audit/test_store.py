@@ -16,7 +16,7 @@ def test_the_last_audit_survives(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("content", ["", "[]", "{}", '{"format": 2}', '{"format": 1, "odd": 2}'])
-def test_a_broken_file_is_told_and_left_out(
+def test_a_broken_file_is_reported_and_left_out(
     tmp_path: Path, content: str, caplog: pytest.LogCaptureFixture
 ) -> None:
     (tmp_path / "audit.json").write_text(content)

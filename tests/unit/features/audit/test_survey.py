@@ -34,7 +34,7 @@ async def _codes(
     return found
 
 
-async def test_what_is_bad_twice_is_reported() -> None:
+async def test_a_problem_found_twice_is_reported() -> None:
     with fake_resolver(MX_ADDRESS, "good.test. 3600 MX 10 mx1.example.com.") as resolver:
         resolver.missing.add("gone.test.")
         assert await _codes(resolver, "good.test.", "gone.test.", "web.test.") == {
@@ -44,7 +44,7 @@ async def test_what_is_bad_twice_is_reported() -> None:
         }
 
 
-async def test_what_is_well_a_moment_later_is_not_reported(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_a_transient_problem_is_not_reported(monkeypatch: pytest.MonkeyPatch) -> None:
     with fake_resolver(MX_ADDRESS, "moving.test. 3600 MX 10 mx1.example.com.") as resolver:
         resolver.missing.add("moving.test.")
         reply = resolver._reply

@@ -21,7 +21,7 @@ def _page(audit: Audit, wanted: str = "") -> str:
     return "".join(audit_module.render(audit, wanted, UNIX_NOW))
 
 
-def test_the_page_says_what_there_is() -> None:
+def test_the_page_shows_the_report() -> None:
     assert "set audit.resolver" in _page(Audit())
     assert "not complete yet. In progress: 1,234 domains" in _page(Audit(wanted=True, done=1234))
     page = _page(Audit(True, REPORT))

@@ -256,7 +256,7 @@ def guarded(tmp_path_factory: pytest.TempPathFactory) -> Iterator[EtcdServer]:
         yield server
 
 
-async def test_a_password_before_and_after_etcd_asks_for_it(
+async def test_a_password_works_before_and_after_etcd_requires_it(
     guarded: EtcdServer, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Enable authentication as docs/cluster.md describes; an expired token needs no reconnect."""

@@ -80,7 +80,7 @@ def test_signatures_outlast_the_zone_on_secondaries(
     assert found == places
 
 
-def test_what_was_signed_stays_signed(tmp_path: Path) -> None:
+def test_a_signed_zone_stays_signed(tmp_path: Path) -> None:
     state = tmp_path / "state"
     state.mkdir()
     names = ["example.com", "profile:default", "gone.example"]

@@ -42,7 +42,7 @@ def test_a_private_key_is_ours_alone(directory: KeyDirectory) -> None:
     assert (directory.path / f"{key.file_stem}.private").stat().st_mode & 0o777 == 0o600
 
 
-def test_what_root_writes_is_for_the_service(
+def test_files_written_by_root_belong_to_the_service(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     given = []
@@ -90,7 +90,7 @@ def test_a_key_that_cannot_be_used_is_named(
     assert directory.read([OTHER]) == {OTHER: ()}
 
 
-def test_what_old_servers_and_copies_leave_behind_harms_no_zone(directory: KeyDirectory) -> None:
+def test_leftover_files_harm_no_zone(directory: KeyDirectory) -> None:
     stem = directory.path / directory.generate(ZONE, 13, USED).file_stem
     find = partial(directory.find, ZONE, 2_000_000_000, was_signed=True, may_be_made=True)
     # Simulate an interrupted copy, with the loose permissions of a restored backup.

@@ -35,7 +35,7 @@ def test_a_private_key_alone_is_enough(flags: int) -> None:
         read_private(other, private)
 
 
-def test_the_name_of_a_file_tells_what_an_imported_key_signs() -> None:
+def test_the_file_name_gives_the_zone_of_an_imported_key() -> None:
     key = make_key(ZONE, flags=256)
     data = key.private_text().encode()
     for name in (f"{key.file_stem}.private", "exported"):
@@ -46,7 +46,7 @@ def test_the_name_of_a_file_tells_what_an_imported_key_signs() -> None:
 
 
 @pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16"])
-def test_what_an_editor_of_windows_saved_is_read(encoding: str) -> None:
+def test_a_file_saved_by_a_windows_editor_is_read(encoding: str) -> None:
     key = make_key(ZONE)
     public, private = (
         text.replace("\n", "\r\n").encode(encoding)
@@ -120,5 +120,5 @@ def test_a_key_is_over_once_it_is_deleted_or_revoked(public: str, wanted: bool) 
         ("example.com. IN DNSKEY 257 3 13 x", False),
     ],
 )
-def test_a_secret_is_known_by_what_is_in_its_file(text: str, wanted: bool) -> None:
+def test_a_secret_is_recognised_by_its_content(text: str, wanted: bool) -> None:
     assert is_secret(text.encode()) is wanted

@@ -47,7 +47,7 @@ def test_older_keys_in_the_directory_stay_gone() -> None:
     assert active(keys, NOW) == {keys[2].private}
 
 
-def test_what_a_roll_or_a_withdrawal_has_written_counts() -> None:
+def test_times_written_by_a_rollover_or_withdrawal_apply() -> None:
     key = make_key(ZONE, Timing(1, 1, 1, 500, 500, sync_publish=1, sync_delete=400))
     assert lasting([key], 499) == lasting([key], 500) == (key,)
     assert not key.is_active(500)

@@ -94,12 +94,12 @@ def test_other_algorithms_are_refused() -> None:
         ("Ka..b.+013+09369.key", None),
     ],
 )
-def test_a_files_name_tells_whose_key_it_is(name: str, owner: str | None) -> None:
+def test_a_file_name_identifies_the_keys_owner(name: str, owner: str | None) -> None:
     found = read_file_name(name)
     assert (None if found is None else found.owner) == (None if owner is None else from_text(owner))
 
 
-def test_a_files_name_escapes_what_it_cannot_have() -> None:
+def test_a_file_name_escapes_forbidden_characters() -> None:
     key = make_key(from_text("a/\\.\\003.test."))
     found = read_file_name(key.file_stem + ".key")
     assert key.file_stem.startswith("Ka%2F%2E%03.test.+013+")
@@ -107,7 +107,7 @@ def test_a_files_name_escapes_what_it_cannot_have() -> None:
     assert (found.owner, found.tag) == (key.owner, key.tag)
 
 
-def test_the_metadata_tells_what_a_key_does_when() -> None:
+def test_the_metadata_gives_the_timing_of_a_key() -> None:
     key = make_key(EXAMPLE, Timing(created=1, publish=10, activate=20, inactive=30, delete=40))
     assert [key.is_published(now) for now in (9, 10, 39, 40)] == [False, True, True, False]
     assert [key.is_active(now) for now in (19, 20, 29, 30)] == [False, True, True, False]
@@ -149,7 +149,7 @@ def test_equal_keys_are_equal() -> None:
     assert make_key(EXAMPLE) == make_key(EXAMPLE) != replace(make_key(EXAMPLE), flags=256)
 
 
-def test_what_powerdns_exports_is_imported() -> None:
+def test_a_powerdns_export_is_imported() -> None:
     key = make_key(EXAMPLE)
     assert import_key(key.private_text().encode(), EXAMPLE, 257, key.timing) == key
     with pytest.raises(ValueError, match="has no Algorithm"):

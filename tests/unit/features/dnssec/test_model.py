@@ -16,7 +16,7 @@ def test_a_link_names_the_next_owner_and_the_types_for_some_families() -> None:
     assert link.rdata(APEX, 3) == b"\1b\4test\0both"
 
 
-def test_a_link_covers_its_owner_and_what_is_missing_behind_it() -> None:
+def test_a_link_covers_its_owner_and_the_gap_after_it() -> None:
     owners = {
         prefix: SIGNED.link_at(prefix).owner for prefix in (b"", b"\1a", b"\1b", b"\1c", b"\1e")
     }

@@ -31,7 +31,7 @@ async def world(tmp_path: Path) -> AsyncIterator[SigningStage]:
         yield SigningStage(tmp_path, stack)
 
 
-async def test_it_tells_what_the_parent_has_and_for_how_long_caches_do(
+async def test_it_reports_the_parents_ds_and_its_ttl(
     world: SigningStage, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(module, "_POLL_SECONDS", 0.01)
@@ -59,7 +59,7 @@ async def test_it_tells_what_the_parent_has_and_for_how_long_caches_do(
         await until(lambda: "answers SERVFAIL" in looking.unknown.get(ZONE, ""))
 
 
-async def test_whole_zones_count_for_their_profile(world: SigningStage) -> None:
+async def test_hosted_zones_count_for_their_profile(world: SigningStage) -> None:
     async def follow(*_: object) -> None: ...
 
     with fake_resolver(f"a.test. 77 DS {DS}") as resolver:

@@ -40,7 +40,7 @@ def test_a_presignature_is_made_again_for_new_keys_records_and_windows() -> None
     assert missing(signed(changed), presignatures) == {NAME}
 
 
-def test_what_was_asked_for_is_taken_once_and_what_left_is_useless() -> None:
+def test_queried_domains_are_taken_once_and_removed_ones_are_useless() -> None:
     snapshot = presigned(signed(make_snapshot(CONFIG, {})))
     task = Task(snapshot)
     task.take_queried()

@@ -67,7 +67,7 @@ def test_a_chain_ends_where_one_name_would_have_two_proofs() -> None:
     assert (reply.rcode(), [int(each.rdtype) for each in reply.answer]) == (0, [5, 46])
 
 
-def test_what_signing_made_can_be_asked_for(world: Snapshot) -> None:
+def test_generated_dnssec_records_can_be_queried(world: Snapshot) -> None:
     (link,) = ask(world, "www.test.", "NSEC").answer[:1]
     assert link.rdtype == 47
     signatures = ask(world, "www.test.", "RRSIG").answer

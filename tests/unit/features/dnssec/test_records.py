@@ -54,7 +54,7 @@ def test_cds_can_be_left_out() -> None:
     assert set(key_rrsets(ZONE, [make_key(ZONE)], 60, 5, cds=False)) == {DNSKEY}
 
 
-def test_where_no_key_is_wanted_any_more_the_parent_is_asked_to_remove_the_ds() -> None:
+def test_without_wanted_keys_the_cds_requests_removal_of_the_ds() -> None:
     key = make_key(ZONE, Timing(1, 1, 1, sync_publish=1, sync_delete=5))
     found = key_rrsets(ZONE, [key], 60, 5, cds=True)
     assert rdata_text(CDS, found[CDS].rdatas[0]) == "0 0 0 00"

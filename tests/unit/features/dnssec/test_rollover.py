@@ -131,7 +131,7 @@ def test_an_operator_can_be_wrong_about_the_parent() -> None:
         check_gone(ZONE, leaving, parent(make_key(ZONE, Timing(2, 2, 2))), 1100)
 
 
-def test_what_is_left_to_do_at_the_parent() -> None:
+def test_remaining_steps_at_the_parent() -> None:
     old = [make_key(ZONE)]
     new = [make_key(ZONE, Timing(NOW, NOW, NOW))]
     assert parent_step(ParentState.MATCH, new, NOW) is None

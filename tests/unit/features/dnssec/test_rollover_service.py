@@ -61,7 +61,7 @@ async def world(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> AsyncIterato
         yield made
 
 
-async def test_a_roll_goes_on_by_what_the_parent_has(world: SigningStage) -> None:
+async def test_a_rollover_follows_the_parents_ds(world: SigningStage) -> None:
     world.write("parent_resolver: 192.0.2.53")
     rolling = Rollovers(await world.start(), world.signing)
     await rolling.start(world.stack)
@@ -126,7 +126,7 @@ async def test_the_key_of_one_zone_keeps_no_verb_from_the_others(world: SigningS
     assert (await rolling.roll("example.com"))["state"] == "new key"
 
 
-async def test_without_a_resolver_the_operator_says_what_the_parent_has(
+async def test_without_a_resolver_the_operator_confirms_the_parents_ds(
     world: SigningStage,
 ) -> None:
     rolling = Rollovers(await world.start(), world.signing)
@@ -138,7 +138,7 @@ async def test_without_a_resolver_the_operator_says_what_the_parent_has(
     assert found["next"]["at"] == int(world.now) + 86400 + 3602
 
 
-async def test_what_can_be_seen_to_be_wrong_is_refused(world: SigningStage) -> None:
+async def test_a_visibly_unsafe_step_is_refused(world: SigningStage) -> None:
     world.write("parent_resolver: 192.0.2.53")
     rolling = Rollovers(await world.start(), world.signing)
     Parent.ds = rolling.describe()[0]["records"]["sha256"]
@@ -172,7 +172,7 @@ async def test_a_zone_below_ours_has_its_parent_here(world: SigningStage) -> Non
 
 
 @pytest.mark.parametrize("name", ["plain.test", "profile:none", "a..b"])
-async def test_what_is_not_signed_has_no_keys_to_change(world: SigningStage, name: str) -> None:
+async def test_an_unsigned_zone_has_no_keys_to_change(world: SigningStage, name: str) -> None:
     rolling = Rollovers(await world.start(), world.signing)
     with pytest.raises(UnsafeError):
         rolling.describe_one(name)
@@ -201,7 +201,7 @@ domains: [{profile: default, names: [a.test, b.test]}]
     assert rolling.describe_one("profile:default")["trouble"].startswith(trouble)
 
 
-async def test_the_whole_zones_of_a_profile_change_their_keys_with_it(world: SigningStage) -> None:
+async def test_the_hosted_zones_of_a_profile_change_their_keys_with_it(world: SigningStage) -> None:
     with world.path.open("a") as file:
         like = "{dnssec: true, nameservers: [ns1.example.com.], mx: ['10 mx1.example.com.']}"
         file.write(f"profiles: {{default: {like}}}\n")

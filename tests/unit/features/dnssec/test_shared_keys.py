@@ -114,7 +114,7 @@ async def test_a_new_profile_begins_with_the_key_of_the_others(world: Stage) -> 
     assert len({file.name.partition("+")[2] for file in world.files()}) == 2
 
 
-def test_a_whole_zone_waits_for_the_key_of_its_profile(world: Stage) -> None:
+def test_a_hosted_zone_waits_for_the_key_of_its_profile(world: Stage) -> None:
     world.write(names="other.test", domains=WHOLE)
     config, directory = load(world.path).config, KeyDirectory(world.directory / "keys")
     keys, refusals = first_keys(config, directory, [SHOP], 5, is_start=True)
@@ -125,7 +125,7 @@ def test_a_whole_zone_waits_for_the_key_of_its_profile(world: Stage) -> None:
     assert keys["default"][0].dnskey == keys[SHOP][0].dnskey
 
 
-async def test_a_whole_zone_whose_copy_is_lost_gets_another_one(world: Stage) -> None:
+async def test_a_hosted_zone_whose_copy_is_lost_gets_another_one(world: Stage) -> None:
     world.write(names="other.test", domains=WHOLE)
     await world.start()
     await until(lambda: SHOP in SignedFile(world.directory).load())
@@ -139,7 +139,7 @@ async def test_a_whole_zone_whose_copy_is_lost_gets_another_one(world: Stage) ->
     assert tag(world.publisher) == make_key("default").tag
 
 
-async def test_a_whole_zone_follows_the_key_files_of_its_profile(world: Stage) -> None:
+async def test_a_hosted_zone_follows_the_key_files_of_its_profile(world: Stage) -> None:
     world.write(names="other.test", domains=WHOLE)
     await world.start()
     (old,) = world.signing.current.keys["default"]

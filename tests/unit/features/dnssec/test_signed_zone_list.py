@@ -12,7 +12,7 @@ def test_a_written_file_reads_back_unchanged() -> None:
     assert read_memory(write_memory(SIGNED)) == SIGNED
 
 
-def test_names_are_those_of_verbs_and_metrics() -> None:
+def test_names_match_commands_and_metrics() -> None:
     assert sorted(map(holder_text, SIGNED)) == [".", "example.com", "profile:default"]
     assert holder_of("example.com") == holder_of("example.com.") == from_text("example.com.")
     with pytest.raises(ValueError, match="empty"):

@@ -104,7 +104,7 @@ def test_a_change_of_keys_is_a_change_of_signatures() -> None:
     assert signer(key, make_key(ZONE)).since(ZONE) == NOW - 5
 
 
-def test_the_oldest_signatures_of_many_zones_end_no_earlier_than_told() -> None:
+def test_the_oldest_signatures_of_many_zones_expire_no_earlier_than_reported() -> None:
     zones = [from_text(f"c{number}.test.") for number in range(300)]
     for second in (0, 1800, 3599):
         one = signer(now=NOW - NOW % 3600 + second)

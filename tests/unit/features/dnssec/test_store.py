@@ -10,7 +10,7 @@ from rrdns.model.names import from_text
 ZONE = from_text("example.com.")
 
 
-def test_what_is_signed_is_remembered(tmp_path: Path) -> None:
+def test_signed_zones_are_remembered(tmp_path: Path) -> None:
     file = SignedFile(tmp_path)
     assert file.load() == frozenset()
     file.save(frozenset({ZONE, "default"}))

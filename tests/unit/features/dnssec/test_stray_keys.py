@@ -28,7 +28,7 @@ def directory(tmp_path: Path) -> KeyDirectory:
         ("export", "run rrdns dnssec import example.com FILE"),
     ],
 )
-def test_no_first_key_is_made_beside_one_in_the_wrong_place(
+def test_a_misplaced_key_prevents_a_new_first_key(
     directory: KeyDirectory, place: str, message: str
 ) -> None:
     private = directory.path / f"{directory.generate(ZONE, 13, USED).file_stem}.private"

@@ -62,7 +62,7 @@ def test_a_large_zone_is_left_to_the_responder(monkeypatch: pytest.MonkeyPatch) 
     assert denial_for("b TXT x\nc TXT x\n") is None
 
 
-def test_a_name_that_is_too_long_is_not_asked_for() -> None:
+def test_a_name_that_is_too_long_is_not_queried() -> None:
     world = signed(snapshot({"test.": contents("", "test.")}))
     assert proved_absence(world, (b"\x3f" + b"x" * 63) * 4 + APEX, APEX) is None
 

@@ -39,7 +39,7 @@ def test_a_presigned_domain_is_answered_as_the_responder_does(
                     assert said == expected(packet, SNAPSHOT, slot), (name, rrtype)
 
 
-def test_what_a_wildcard_gives_below_a_domain_is_proved(make_executor: Maker) -> None:
+def test_a_wildcard_answer_below_a_domain_has_a_proof(make_executor: Maker) -> None:
     executor = make_executor(TABLE)
     for name in ("absent.wild.test.", "a.b.wild.test."):
         for rrtype in ("TXT", "A"):

@@ -52,7 +52,7 @@ def test_each_set_of_a_host_has_its_signature(make_executor: Maker) -> None:
     assert said == {expected(packet, SNAPSHOT, TCP4, turn) for turn in range(3)}
 
 
-def test_what_a_wildcard_gives_is_proved(make_executor: Maker) -> None:
+def test_a_wildcard_answer_has_a_proof(make_executor: Maker) -> None:
     executor = make_executor(TABLE)
     for name in ("x.wild.example.", "b.wild.example.", "x.y.wild.example.", "zz.WILD.example."):
         for rrtype in ("TXT", "A", "MX"):
@@ -119,7 +119,7 @@ def test_proofs_follow_when_a_host_loses_a_family(make_executor: Maker) -> None:
             assert said == expected(packet, snapshot, TCP4), (name, rrtype)
 
 
-def test_new_signatures_are_those_of_their_zone_only() -> None:
+def test_new_signatures_affect_only_their_zone() -> None:
     apex = from_text("wild.example.")
     again = signed(make_snapshot(CONFIG, {})).signed
     snapshot = replace(SNAPSHOT, signed={**SNAPSHOT.signed, apex: again[apex]})

@@ -51,7 +51,7 @@ def test_the_root_can_be_signed() -> None:
     assert found[root].delegations == {b"\4test": None}
 
 
-def test_what_says_the_same_stays_the_same_object() -> None:
+def test_equal_content_stays_the_same_object() -> None:
     keys: Keys = {ZONE: (make_key(ZONE),), "mail": (make_key("mail"),)}
     first = sign_all(world(), keys, WINDOWS, NOW)
     assert sign_all(world(), keys, WINDOWS, NOW + 60, before=first) == first

@@ -11,7 +11,7 @@ URL = "url: {url: 'http://127.0.0.1:1/'}"
 SQL = "sql: {url: 'sqlite:///x.db', query: select 1}"
 
 
-def test_what_was_not_asked(tmp_path: Path) -> None:
+def test_sources_that_were_not_fetched(tmp_path: Path) -> None:
     path = tmp_path / "rrdns.yaml"
     for items, words in {
         (): "",

@@ -15,7 +15,7 @@ async def _fetch(*run: str, timeout: float = 30) -> Texts | None:  # noqa: ASYNC
     return await CommandFetcher(Command(run=run, timeout=timeout)).fetch()
 
 
-async def test_what_it_prints_is_the_list() -> None:
+async def test_the_output_is_the_list() -> None:
     assert await _fetch("printf", r"one.test\ntwo.test\n") == {None: b"one.test\ntwo.test\n"}
     # UTF-16 with a byte order mark, as PowerShell writes it.
     assert await _fetch("printf", r"\377\376o\0\n\0") == {None: b"o\n"}

@@ -144,6 +144,6 @@ def test_whose_list_a_source_goes_on_with(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("value", ["101%", "10", "[]", "0.1"])
-def test_what_is_no_share(tmp_path: Path, value: str) -> None:
+def test_invalid_shares(tmp_path: Path, value: str) -> None:
     with pytest.raises(ConfigError, match=r"max_shrink: must be a percentage"):
         _load(tmp_path, f"  - {{api: true}}\nsources: {{max_shrink: {value}}}\n")

@@ -32,7 +32,7 @@ def test_each_origin_has_its_fetcher_and_changes_need_none() -> None:
     assert fetcher_for(Source("api", "default", ApiDomains())) is None
 
 
-def test_what_may_hold_a_secret_is_not_shown() -> None:
+def test_text_that_may_hold_a_secret_is_not_shown() -> None:
     assert not [each for each in ORIGINS.values() if "secret" in f"{each}{each!r}"]
 
 

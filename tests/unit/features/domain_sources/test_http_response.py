@@ -80,7 +80,7 @@ def test_a_page_that_changed_in_this_second_may_change_again() -> None:
     )
 
 
-def test_when_to_ask_again() -> None:
+def test_retry_delay() -> None:
     assert again_after({}) is None
     assert again_after({"Retry-After": "soon"}) is None
     assert again_after({"Retry-After": "120"}) == 120

@@ -33,7 +33,7 @@ from rrdns.features.domain_sources.jsonpath import find, first_list, path
         ("data", {"data": []}, []),
     ],
 )
-def test_what_a_path_finds(written: str, document: Any, found: list[Any]) -> None:
+def test_path_matches(written: str, document: Any, found: list[Any]) -> None:
     assert path(Scalar(written, "str")) == written
     assert list(find(document, written)) == found
 

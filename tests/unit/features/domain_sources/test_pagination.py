@@ -41,7 +41,7 @@ PAGE = "https://panel.example:8443/api/domains?page=1"
         ({"count": 250, "limit": 100}, PageInfo(total=250)),
     ],
 )  # fmt: skip
-def test_what_a_page_says(document: Any, said: PageInfo) -> None:
+def test_pagination_data_in_the_body(document: Any, said: PageInfo) -> None:
     assert following(document) == said
 
 
@@ -57,7 +57,7 @@ def test_what_a_page_says(document: Any, said: PageInfo) -> None:
         ({"Content-Range": "bytes 0-99/250"}, PageInfo()),
     ],
 )
-def test_what_the_headers_of_a_page_say(headers: dict[str, str], said: PageInfo) -> None:
+def test_pagination_data_in_the_headers(headers: dict[str, str], said: PageInfo) -> None:
     assert following([], headers=headers) == said
 
 

@@ -133,7 +133,7 @@ async def test_a_source_is_left_alone_as_long_as_it_wants(
         found.close()
 
 
-async def test_a_source_that_tells_of_no_changes_is_asked_more_often(
+async def test_a_source_without_change_notifications_is_polled_more_often(
     monkeypatch: pytest.MonkeyPatch,
     follow: Callable[[Fetcher], ListSource],
     caplog: pytest.LogCaptureFixture,

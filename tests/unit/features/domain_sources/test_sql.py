@@ -72,7 +72,7 @@ async def test_failures_are_reported(database: Path) -> None:
     assert not missing.exists()
 
 
-async def test_a_database_at_rest_in_wal_mode_is_read_without_the_files_beside_it(
+async def test_an_idle_wal_database_is_read_without_its_side_files(
     database: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     with sqlite3.connect(database) as connection:

@@ -100,7 +100,7 @@ def test_a_query_ends_in_time_and_its_result_may_be_odd(tmp_path: Path) -> None:
     assert caught.value.trouble is FailureReason.INVALID
 
 
-def test_a_database_in_wal_mode_is_at_rest_when_nobody_has_it_open(tmp_path: Path) -> None:
+def test_a_wal_database_is_idle_without_open_connections(tmp_path: Path) -> None:
     path = tmp_path / "panel.db"
     assert not is_wal_at_rest(str(path))
     connection = sqlite3.connect(path)
@@ -132,6 +132,6 @@ with ThreadPoolExecutor() as threads:
 """
 
 
-def test_databases_of_all_kinds_are_asked_at_once_by_a_new_process() -> None:
+def test_a_new_process_queries_all_kinds_of_database_at_once() -> None:
     done = subprocess.run([sys.executable, "-c", TOGETHER], capture_output=True, text=True)
     assert done.stdout.split() == ["unreachable"] * 4, done.stderr

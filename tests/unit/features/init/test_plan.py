@@ -29,7 +29,7 @@ def test_each_address_belongs_to_one_node(hosts, nodes):
     assert [" ".join(group) for group in groups] == nodes
 
 
-def test_only_what_differs_is_changed():
+def test_only_differing_records_are_changed():
     servers = (
         NameServer(NS1, ("192.0.2.53",), published=("192.0.2.53",)),
         NameServer(NS2, ("2001:db8::53",), published=("192.0.2.9",)),

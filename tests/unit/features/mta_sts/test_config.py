@@ -31,7 +31,7 @@ def made(health="{}", records="{}"):
     return CONFIGURATION.replace("HEALTH", health).replace("RECORDS", records)
 
 
-def test_our_zone_tells_of_the_policy_and_domains_lead_there():
+def test_our_zone_announces_the_policy_and_domains_point_to_it():
     config = configure(made())
     policy = config.mta_sts["Default"]
     announcement, web_host = policy.leads.values()

@@ -43,7 +43,7 @@ def test_a_server_that_cannot_check_says_so(rrdns: Rrdns, stub: ControlStub) -> 
     assert (result.exit_code, result.stderr) == (0, "this server: no node can be checked\n")
 
 
-def test_named_servers_are_asked_and_a_refusal_is_no_silence(
+def test_named_servers_are_queried_and_a_refusal_is_not_a_timeout(
     rrdns: Rrdns, stub: ControlStub
 ) -> None:
     path = "/api/v1/compare?server=203.0.113.53&server=%5B::1%5D:5353"

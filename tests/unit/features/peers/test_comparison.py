@@ -59,7 +59,7 @@ async def test_servers_with_the_same_configuration_say_the_same(tmp_path: Path) 
     assert all(local_answer(here, each) == there[each] for each in asked)
 
 
-async def test_what_another_server_lacks_is_reported_in_words(tmp_path: Path) -> None:
+async def test_records_missing_on_a_peer_are_described(tmp_path: Path) -> None:
     here = snapshot(tmp_path)
     text = TEXT.replace("filter12: {primary: 192.0.2.12}", "").replace("[a.test]", "[b.test]")
     asked = dict.fromkeys(questions(here, (0.5,)), 1)
@@ -149,7 +149,7 @@ def test_signatures_that_do_not_hold_now_are_reported() -> None:
         assert "signatures" not in here
 
 
-async def test_of_very_many_records_some_are_asked_for(tmp_path: Path) -> None:
+async def test_very_many_records_are_sampled(tmp_path: Path) -> None:
     many = ", ".join(f"r{n}: {{type: A, values: [192.0.2.80]}}" for n in range(99))
     text = TEXT.replace("\nprofiles:", f"\n    records: {{{many}}}\nprofiles:")
     found = named(list(questions(snapshot(tmp_path, text), (0.1, 0.9))), Kind.ZONE)

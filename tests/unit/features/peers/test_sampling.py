@@ -19,7 +19,7 @@ def test_every_domain_is_found_by_some_toss() -> None:
     assert list(some_domains(DomainMap.of({}), RANDOM_SAMPLES)) == []
 
 
-def test_what_is_new_or_removed_is_found_at_once() -> None:
+def test_additions_and_removals_are_found_at_once() -> None:
     new = from_text("new.test")
     domains = DomainMap.of(dict.fromkeys(NAMES, PROFILE)).changed({new: PROFILE}, NAMES[:1])
     assert {new, NAMES[0]} <= set(some_domains(domains, RANDOM_SAMPLES[::100]))

@@ -119,7 +119,7 @@ async def test_each_address_has_a_time_of_its_own(
         (Kind.DOMAIN, set(), {"REFUSED"}, {"domains"}),
     ],
 )
-def test_what_a_difference_is_about(
+def test_the_subject_of_a_difference(
     kind: Kind, here: set[str], there: set[str], about: set[str]
 ) -> None:
     found = OpenDifference(

@@ -68,7 +68,7 @@ async def test_the_first_primary_that_answers_well_counts() -> None:
             )
 
 
-async def test_a_primary_that_does_not_answer_ixfr_is_asked_for_the_whole(
+async def test_a_primary_that_does_not_answer_ixfr_gets_an_axfr_query(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     monkeypatch.setattr(module, "_SILENCE_SECONDS", 0.2)

@@ -101,7 +101,7 @@ def test_names_and_catalogs_have_primaries(tmp_path: Path) -> None:
         ),
     ],
 )
-def test_what_does_not_fit_is_an_error(tmp_path: Path, item: str, why: str) -> None:
+def test_inconsistent_settings_are_errors(tmp_path: Path, item: str, why: str) -> None:
     (tmp_path / "a.txt").write_text("b.test\n")
     assert why in _errors(tmp_path, item)
 

@@ -42,14 +42,14 @@ def test_signatures_of_others_are_left_out() -> None:
         )
 
 
-def test_a_zone_without_name_servers_has_those_of_the_profile() -> None:
+def test_a_zone_without_name_servers_gets_the_profiles() -> None:
     version = Version(START, {(b"", MX): OWN})
     zone, told = fed_zone(APEX, FEED, PROFILE, version, is_signed=False)
     assert zone.contents.rrsets[b""] == PROFILE.contents.rrsets[b""]
     assert told == ("the apex has no NS: the profile's NS records are served",)
 
 
-def test_what_has_no_place_is_reported() -> None:
+def test_records_that_cannot_be_placed_are_reported() -> None:
     alias = RRset(CNAME, 60, (APEX,))
     many = {(bytes([1, number]), CNAME): alias for number in range(97, 110)}
     texts = {(bytes([1, number]), A): ADDRESS for number in range(97, 110)}
@@ -70,7 +70,7 @@ def test_the_mail_goes_on_without_a_valid_version() -> None:
         assert zone.contents.rrsets == {b"": {MX: OURS}}
 
 
-def test_an_alias_beside_other_records_counts() -> None:
+def test_an_alias_alongside_other_records_counts() -> None:
     alias = RRset(CNAME, 60, (APEX,))
     version = Version(START, {**VERSION.rrsets, (b"\3www", CNAME): alias, (b"\1a", CNAME): alias})
     zone, told = fed_zone(APEX, FEED, PROFILE, version, is_signed=False)

@@ -16,7 +16,7 @@ NUMBERS = b"".join(number.to_bytes(4, "big") for number in (4, 3600, 60, 86400, 
 OLD = Version(RRset(SOA, 60, (APEX + APEX + NUMBERS,)), {(b"", NS): RRset(NS, 60, (APEX,))})
 
 
-def test_a_request_tells_the_version_that_is_here() -> None:
+def test_a_request_carries_the_local_serial() -> None:
     asked = dns.message.from_wire(request(APEX, IXFR, 9, OLD))
     assert (asked.id, asked.question[0].to_text()) == (9, "shop.test. IN IXFR")
     assert asked.authority[0][0].to_text().split()[2] == "4"
@@ -25,7 +25,7 @@ def test_a_request_tells_the_version_that_is_here() -> None:
     assert dns.message.from_wire(request(APEX, AXFR, 9)).question[0].rdtype == AXFR
 
 
-def test_an_answer_may_tell_when_the_primary_s_own_version_expires() -> None:
+def test_an_answer_may_carry_the_primarys_expiry() -> None:
     plain = message(soa(4))
     told = plain[:11] + b"\1" + plain[12:]
     for options, expected in (

@@ -21,7 +21,7 @@ SHOP, BANK = from_text("shop.test"), from_text("bank.test")
 SOA_OF_SHOP = RRset(SOA, 60, (SHOP + SHOP + bytes(3) + b"\7" + bytes(16),))
 
 
-async def test_what_a_full_disk_refuses_is_written_later(
+async def test_a_write_to_a_full_disk_is_retried(
     tmp_path: Path, caplog: pytest.LogCaptureFixture
 ) -> None:
     directory = tmp_path / "missing"
@@ -58,7 +58,7 @@ async def test_an_unexpected_error_is_retried_too(
     assert restored(file).keys() == {SHOP}
 
 
-async def test_an_end_waits_for_what_is_being_written(
+async def test_shutdown_waits_for_a_write_in_progress(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     file, has_begun, may_end = PrimariesFile(tmp_path), threading.Event(), threading.Event()

@@ -217,7 +217,7 @@ async def test_the_members_of_a_catalog_come_and_go(stage: Stage) -> None:
             assert await _ask(stage, "www.bank.test.", "A") == ("NOERROR", ["192.0.2.3"])
 
 
-async def test_a_member_that_moves_is_asked_for_at_its_new_primary_at_once(stage: Stage) -> None:
+async def test_a_moved_member_is_fetched_from_its_new_primary_at_once(stage: Stage) -> None:
     ours = {"one.test.": True, "two.test.": False}
     serials = {"one.test.": 1, "two.test.": 1}
 

@@ -138,7 +138,7 @@ def test_a_serial_that_goes_back_is_reported() -> None:
     assert text.startswith("the primary's serial 3 is older than the local serial 4")
 
 
-def test_what_no_zone_can_have_is_left_out_alone() -> None:
+def test_only_invalid_records_are_dropped() -> None:
     elsewhere = ["ns1.hoster.test. 60 IN A 192.0.2.1", "othershop.test. 60 IN A 192.0.2.1"]
     reader = incoming()
     second = soa(9).replace("shop", "www.shop", 1)

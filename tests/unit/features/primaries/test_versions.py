@@ -17,7 +17,7 @@ VERSION = Version(
 )
 
 
-def test_a_version_is_what_was_packed() -> None:
+def test_a_packed_version_round_trips() -> None:
     assert unpack(pack(VERSION)) == VERSION
 
 
@@ -26,7 +26,7 @@ def test_a_version_has_a_serial_and_timers_of_a_second_at_least() -> None:
     assert VERSION.timers == Timers(60, 1, 600)
 
 
-def test_a_zone_is_asked_for_twice_before_it_expires() -> None:
+def test_a_zone_is_refreshed_twice_before_it_expires() -> None:
     numbers = b"".join(number.to_bytes(4, "big") for number in (7, 86400, 7200, 3600, 300))
     soa = RRset(SOA, 3600, (VERSION.soa.rdatas[0][:-20] + numbers,))
     assert Version(soa, {}).timers == Timers(86400, 7200, 93600)

@@ -15,7 +15,7 @@ def _version(serial: int) -> Version:
     return Version(RRset(SOA, 60, (name + name + numbers,)), {(b"", NS): RRset(NS, 60, (name,))})
 
 
-def test_a_zone_that_never_came_is_asked_for_more_and_more_slowly() -> None:
+def test_retries_for_a_zone_that_never_arrived_back_off() -> None:
     held = PrimaryZone()
     assert (held.version, held.standing(5.0)) == (None, ZoneStatus.WAITING)
     waits = []
@@ -49,7 +49,7 @@ def test_after_a_notify_that_was_in_vain_the_next_try_is_soon() -> None:
     assert held.due_at(5001.0, is_owed=True) == 5002.0
 
 
-def test_a_primary_tells_when_its_own_version_expires() -> None:
+def test_a_primary_reports_when_its_own_version_expires() -> None:
     held = PrimaryZone().taken(_version(7), 5000.0)
     assert held.expiring(5000.0, None) is held.expiring(5000.0, 1000) is held
     assert held.expiring(5000.0, 400).standing(5399.0) is ZoneStatus.CURRENT

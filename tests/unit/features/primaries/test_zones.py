@@ -56,7 +56,7 @@ domains:
     return load(path).config
 
 
-def test_a_loaded_configuration_gets_what_is_known(config: Config) -> None:
+def test_a_loaded_configuration_gets_the_known_zones(config: Config) -> None:
     zones = PrimaryZones()
     refused: dict[Name, str] = {}
     assert set(zones.feeds(config)) == {SHOP, CATALOG}
@@ -85,7 +85,7 @@ def test_transferred_zones_become_bytes_some_at_a_time(
     assert sorted(sizes) == [1, 1, 2]
 
 
-def test_what_is_refused_changes_nothing(config: Config) -> None:
+def test_a_refused_version_changes_nothing(config: Config) -> None:
     zones = PrimaryZones()
     refused: dict[Name, str] = {}
     assert zones.changed(config, {CATALOG: VERSION}, refused) is config
@@ -111,7 +111,7 @@ def test_one_zone_keeps_no_other_from_its_answers(
     assert b"\3www" in found.zones[from_text("a.test")].contents.rrsets
 
 
-def test_a_reload_makes_only_those_zones_anew_whose_profile_changed(config: Config) -> None:
+def test_a_reload_rebuilds_only_zones_whose_profile_changed(config: Config) -> None:
     zones = PrimaryZones()
     found = zones.changed(config, {CATALOG: _listing("a.test"), SHOP: VERSION}, {})
     zones.adopt(found)
@@ -220,7 +220,7 @@ def two_catalogs(config: Config) -> Config:
     return replace(config, intake=replace(config.intake, feeds=(feed, other)))
 
 
-def test_a_zone_that_became_a_catalog_is_transferred_anew(config: Config) -> None:
+def test_a_zone_that_became_a_catalog_is_transferred_again(config: Config) -> None:
     zones = PrimaryZones()
     zones.held[CATALOG] = PrimaryZone().taken(VERSION, 0.0)
     assert zones.completed(config).zones.keys() == config.zones.keys()

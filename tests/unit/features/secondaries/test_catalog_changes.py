@@ -33,7 +33,7 @@ def test_the_catalog_keeps_its_serial_over_a_restart() -> None:
     assert first_listing(other, CATALOG, known, 1, in_doubt=False).serial == 1001
 
 
-def test_the_catalog_notes_what_changed() -> None:
+def test_the_catalog_records_changes() -> None:
     first = first_listing(CONFIG, CATALOG, None, 1000, in_doubt=False)
     assert next_listing(first, NOTHING, 2000) is first
     config = with_domains("customer.test, new.test", "wild.test")

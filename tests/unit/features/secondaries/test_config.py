@@ -50,7 +50,7 @@ transfers:
 
 
 @pytest.mark.parametrize("text", ["", "transfers: {}", "transfers: {secondaries: []}"])
-def test_nobody_may_transfer_anything_by_default(tmp_path: Path, text: str) -> None:
+def test_transfers_are_denied_by_default(tmp_path: Path, text: str) -> None:
     assert loaded(tmp_path, text).config.transfers is None
 
 

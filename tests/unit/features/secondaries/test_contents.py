@@ -108,7 +108,7 @@ def test_a_domain_below_a_signed_zone_is_delegated_in_it() -> None:
     assert (child, 43) in signatures
 
 
-def test_what_a_domain_hides_stays_out_of_the_zone_above() -> None:
+def test_records_hidden_by_a_domain_stay_out_of_the_parent_zone() -> None:
     above = snapshot_of(CONFIGURATION)
     zone = above.zones[APEX]
     below = {b"\x01x\x03sub": {TXT: RRset(TXT, 60, (b"\x06hidden",))}}

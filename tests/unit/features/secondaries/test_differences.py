@@ -69,7 +69,7 @@ def journal(*changes: Change) -> Journal:
     return reduce(followed, changes, NO_CHANGES)
 
 
-def test_the_journal_gives_what_came_since_a_serial() -> None:
+def test_the_journal_gives_the_changes_since_a_serial() -> None:
     found = journal(change(5), change(6), change(7))
     assert [serial_of(each.before) for each in since(found, 6, soa(8)) or ()] == [6, 7]
     assert since(found, 4, soa(8)) is None

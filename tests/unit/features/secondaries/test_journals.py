@@ -36,7 +36,7 @@ def changed(old: ZoneMap, apex: Name, contents: Contents) -> ZoneMap:
     return old.changed({apex: Zone(apex, contents, WHOLE)})
 
 
-def test_a_journal_has_what_changed() -> None:
+def test_a_journal_has_the_changes() -> None:
     first = noted({}, zones(shop=version(1)), zones(shop=version(2, "a", "b")))
     second = noted(first, zones(shop=version(2, "a", "b")), zones(shop=version(3, "b")))
     one, two = second[SHOP].changes
@@ -51,7 +51,7 @@ def test_a_journal_has_what_changed() -> None:
     assert two.removed == ((b"\3new", rrset(TXT, b"\1a")),)
 
 
-def test_what_no_secondary_can_see_is_no_change() -> None:
+def test_a_change_invisible_to_secondaries_is_not_journaled() -> None:
     known = noted({}, zones(shop=version(1)), zones(shop=version(2, "a")))
     other = ZoneMap({}).changed({SHOP: Zone(SHOP, version(2, "a"), replace(WHOLE, file="other"))})
     assert noted(known, zones(shop=version(2, "a")), other) is known

@@ -140,7 +140,7 @@ async def test_a_secondary_that_acknowledges_but_never_transfers_is_behind() -> 
         await until(lambda: not notifier.behind, "what it has")
 
 
-async def test_a_silent_secondary_is_told_again_with_the_newest_serial(
+async def test_a_silent_secondary_is_notified_again_with_the_newest_serial(
     caplog: pytest.LogCaptureFixture,
 ) -> None:
     caplog.set_level("INFO")

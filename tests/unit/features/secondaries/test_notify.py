@@ -51,7 +51,7 @@ def test_a_secondary_says_which_serial_it_has() -> None:
 
 
 @pytest.mark.parametrize("message", [b"short", question(ZONE, 1), notify(ZONE, soa(1), 1)], ids=str)
-def test_nothing_else_says_what_is_held(message: bytes) -> None:
+def test_other_replies_give_no_serial(message: bytes) -> None:
     assert held(message, ZONE) is None
 
 

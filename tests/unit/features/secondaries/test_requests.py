@@ -114,13 +114,13 @@ def test_the_catalogs_soa_is_for_secondaries(tcp: bool) -> None:
 @pytest.mark.parametrize(
     ("known", "kind", "count"), [(8, "ixfr", 5), (7, "axfr", 9), (9, "soa", 1), (10, "soa", 1)]
 )
-def test_the_catalog_tells_what_changed(known: int, kind: str, count: int) -> None:
+def test_the_catalog_serves_its_changes(known: int, kind: str, count: int) -> None:
     found, messages = ask(world(), ixfr(known, "catalog.example.com"))
     assert len(messages[0].answer) == count
     assert found.report == Report(kind, "ok", CATALOG.name, 9, FLEET)
 
 
-def test_a_zone_with_a_journal_tells_what_changed() -> None:
+def test_a_zone_with_a_journal_serves_its_changes() -> None:
     snapshot = world()
     soa = snapshot.zones[APEX].contents.soa
     before = replace(soa, serial=soa.serial - 1)
@@ -177,7 +177,7 @@ def test_an_ixfr_of_another_zones_serial_is_malformed() -> None:
 
 
 @pytest.mark.parametrize("name", ["www.example.com", "elsewhere.test"])
-def test_what_is_no_zone_of_ours_is_told_to_secondaries(name: str) -> None:
+def test_secondaries_learn_that_a_zone_is_not_ours(name: str) -> None:
     found, messages = ask(world(), axfr(name))
     assert rcode(messages) == "NOTAUTH"
     assert found.report == Report("axfr", "notauth", from_text(name), key=FLEET)
@@ -282,7 +282,7 @@ def test_a_malformed_signature_is_formerr() -> None:
     assert found.report == Report("axfr", "formerr", APEX)
 
 
-def test_what_is_none_of_its_business() -> None:
+def test_unrelated_requests_are_not_handled() -> None:
     def asks(message: dns.message.Message, snapshot: Snapshot) -> bool:
         query = scan(message.to_wire())
         assert query is not None

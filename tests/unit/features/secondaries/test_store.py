@@ -21,7 +21,7 @@ KEPT = {
 }
 
 
-def test_what_is_saved_is_there_after_a_restart(tmp_path: Path) -> None:
+def test_saved_journals_survive_a_restart(tmp_path: Path) -> None:
     file = JournalFile(tmp_path)
     assert file.load() == {}
     file.save(KEPT)

@@ -70,7 +70,7 @@ def test_files_of_other_servers_are_read(tmp_path: Path, text: str, algorithm: s
         ("secret", "", "does not contain a Base64 secret"),
     ],
 )
-def test_what_cannot_work_is_named(tmp_path: Path, text: str, more: str, message: str) -> None:
+def test_unusable_keys_are_named(tmp_path: Path, text: str, more: str, message: str) -> None:
     (tmp_path / "key").write_text(text)
     (tmp_path / "rrdns.yaml").write_text(CONFIGURATION.format(more=more))
     with pytest.raises(RrdnsError, match=message) as raised:

@@ -92,7 +92,7 @@ def test_signatures_are_left_out_where_the_profile_signs(path: Path) -> None:
     assert config.signed == {"default", from_text("shop.test.")}
 
 
-def test_what_can_be_read_of_a_broken_file_is_answered(path: Path) -> None:
+def test_the_readable_part_of_a_broken_file_is_served(path: Path) -> None:
     _write(
         path,
         "shop.test",
@@ -227,7 +227,7 @@ def test_a_file_with_warnings_needs_a_full_reload(path: Path) -> None:
 
 
 @pytest.mark.parametrize("dnssec", ["true", "false"])
-def test_a_copy_beside_the_file_is_reported_and_does_nothing(path: Path, dnssec: str) -> None:
+def test_a_backup_copy_of_the_file_is_reported_and_ignored(path: Path, dnssec: str) -> None:
     path.write_text(OF_FILES.replace("    mx:", f"    dnssec: {dnssec}\n    mx:"))
     _write(path, "Copy of shop.test", f"{HEAD}www A 192.0.2.80\n")
     _write(path, "shop.test", f"{HEAD}www A 192.0.2.81\n")

@@ -144,7 +144,7 @@ def test_old_versions_are_called_so() -> None:
     assert is_copy("pri.a.test.signed")
 
 
-def test_what_others_include_has_a_zone_only_if_it_is_called_after_one() -> None:
+def test_an_included_file_is_a_zone_only_if_named_after_one() -> None:
     assert is_part("/zones/common.inc", None)
     assert is_part("/zones/common.zone", from_text("common."))
     assert not is_part("/zones/db.shop.test", None)

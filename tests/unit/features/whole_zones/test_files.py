@@ -81,14 +81,14 @@ def test_a_reload_reads_only_the_files_that_changed(path: Path, read: list[str])
     assert _octets(changed, "other.test.") is _octets(first, "other.test.")
 
 
-def test_another_profile_makes_all_zones_anew(path: Path, read: list[str]) -> None:
+def test_another_profile_rebuilds_all_zones(path: Path, read: list[str]) -> None:
     first = load(path)
     path.write_text(OF_FILES.replace("10 mx1", "20 mx1"))
     assert _octets(load(path, known=first.known), "shop.test.") != _octets(first, "shop.test.")
     assert len(read) == 4
 
 
-def test_a_profile_that_is_signed_now_signs_its_whole_zones(path: Path, read: list[str]) -> None:
+def test_a_profile_that_is_signed_now_signs_its_hosted_zones(path: Path, read: list[str]) -> None:
     first = load(path)
     path.write_text(
         OF_FILES.replace("    mx:", "    dnssec: true\n    mx:")
@@ -194,7 +194,7 @@ def test_of_two_files_for_a_zone_the_active_one_stays(path: Path) -> None:
     assert again.known.earlier.apexes == first.known.earlier.apexes
 
 
-def test_what_a_file_does_not_say_is_reported() -> None:
+def test_data_missing_from_a_file_is_reported() -> None:
     text = f"{_SOA}@ 60 ALIAS www.panel.test.\n".encode()
     found = read_whole_file("zones/shop.test.v2", lambda _: text)
     assert found.bare == (from_text("shop.test.v2"),)

@@ -14,7 +14,7 @@ APEX = from_text("test.")
 START = "@ 60 IN SOA ns hostmaster 1 2 3 4 5\n@ 60 IN NS ns\n"
 
 
-def test_a_file_is_read_with_those_that_it_includes(tmp_path: Path) -> None:
+def test_a_file_is_read_with_its_includes(tmp_path: Path) -> None:
     (tmp_path / "more").mkdir()
     (tmp_path / "more" / "hosts").write_text("www 60 IN A 192.0.2.1\n$INCLUDE others\n")
     (tmp_path / "more" / "others").write_text("mx 60 IN A 192.0.2.2\n")
@@ -38,7 +38,7 @@ def test_only_files_below_its_directory_are_included(tmp_path: Path) -> None:
         assert from_text("www.test.") not in {entry.owner for entry in found.rrsets}
 
 
-def test_what_cannot_be_read_is_named(tmp_path: Path) -> None:
+def test_unreadable_includes_are_named(tmp_path: Path) -> None:
     with pytest.raises(UnreadableError, match=r"cannot read the zone file .*: No such file"):
         read_zone_file(tmp_path / "none", APEX)
     with pytest.raises(UnreadableError, match="it is not a regular file"):

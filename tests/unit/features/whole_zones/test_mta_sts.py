@@ -57,7 +57,7 @@ def test_an_own_policy_is_replaced_whole(text, profile):
 
 @pytest.mark.parametrize("parts", [("records",), ("records", "mx-below"), ("mx",)])
 @pytest.mark.parametrize("text", ["", *OWN_POLICIES])
-def test_without_mx_and_records_the_zone_keeps_what_it_has(text, parts):
+def test_without_mx_and_records_the_zone_keeps_its_own(text, parts):
     assert policy_of(zone(text, WITH_POLICY, parts).contents) == policy_of(source(text))
     assert policy_of(remaining(source(text).rrsets, WITH_POLICY, parts)) == [None, None]
     cover = cover_of(Profile("p", WITH_POLICY), parts)

@@ -8,7 +8,7 @@ from rrdns.model.rrtypes import MX, NS
 from rrdns.model.zones import RRset
 
 
-def test_a_note_names_what_is_replaced() -> None:
+def test_a_note_names_the_replaced_records() -> None:
     rdata = b"\0\x0a" + from_text("mail.shop.test")
     replaced = {(b"", MX): RRset(MX, 60, (rdata,)), (b"\1a", NS): RRset(NS, 60, ())}
     note = replaced_note("shop.test.db", from_text("shop.test"), replaced)

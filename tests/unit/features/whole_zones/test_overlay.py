@@ -123,7 +123,7 @@ def test_records_without_a_place_are_left_out() -> None:
     assert not left_out("", NS)
 
 
-def test_what_remains_of_a_zone_that_is_not_valid_any_more() -> None:
+def test_the_remains_of_an_expired_zone() -> None:
     found = remaining({}, PROFILE, ["mx", "mx-below", "records"])
     assert found.is_partial
     assert found.soa.serial == 0

@@ -10,7 +10,7 @@ APEX = from_text("shop.test")
 HEAD = "$ORIGIN shop.test.\n$TTL 60\n@ SOA ns root 1 2 3 4 5\n@ NS ns\n"
 
 
-def test_what_is_left_out_is_reported_at_its_line() -> None:
+def test_dropped_records_are_reported_at_their_line() -> None:
     text = (
         f"{HEAD}b MX 1 mail.shop.test\nns.panel.test. A 192.0.2.1\nwww 1 A 192.0.2.2\n"
         "@ SOA ns root 2 2 3 4 5\na,b A 192.0.2.3\n"

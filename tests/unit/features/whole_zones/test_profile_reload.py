@@ -22,7 +22,7 @@ from rrdns.service import reloads
 HEAD = "@ 60 SOA ns.panel.test. root.panel.test. 7 7200 900 1209600 300\n@ 60 NS ns.panel.test.\n"
 
 
-def test_it_is_what_a_whole_reload_makes(tmp_path: Path) -> None:
+def test_it_matches_a_full_reload(tmp_path: Path) -> None:
     require_extension("rrdns.features.whole_zones._fast_reader")
     path = tmp_path / "rrdns.yaml"
     path.write_text(OF_FILES)
@@ -50,7 +50,7 @@ OTHERS = (
 )
 
 
-def test_zones_of_all_makes_are_what_a_restart_makes(tmp_path: Path) -> None:
+def test_zones_of_all_kinds_match_a_restart(tmp_path: Path) -> None:
     require_extension("rrdns.features.whole_zones._fast_reader")
     for make, seed in product(MAKERS, range(2)):
         name = f"{make.replace('_', '-')}{seed}.test"

@@ -93,7 +93,7 @@ async def test_a_restart_reads_only_the_files_that_changed(
     assert b"ns3" in _octets(changed)[from_text("bank.test.")]
 
 
-async def test_a_reload_keeps_what_it_read(
+async def test_a_reload_caches_the_files_that_it_read(
     stage: Stage, zones: Path, read: list[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     async with stage.running():
@@ -112,7 +112,7 @@ async def test_a_reload_keeps_what_it_read(
         await until(lambda: _is_kept(stage, b"other", 2), "the changed zones to be kept")
 
 
-async def test_another_profile_or_version_makes_all_zones_anew(
+async def test_another_profile_or_version_rebuilds_all_zones(
     stage: Stage, zones: Path, read: list[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     async with stage.running():

@@ -12,7 +12,7 @@ SHOP = CachedZone("zones/shop.zone", b"\4shop\4test\0", b"octets", b"digest", "1
 BANK = SHOP._replace(file="zones/bank.zone", apex=b"\4bank\4test\0", warnings="[]")
 
 
-def test_what_was_saved_is_found_again(tmp_path: Path) -> None:
+def test_saved_zones_are_loaded_again(tmp_path: Path) -> None:
     file = ZoneCacheFile(tmp_path)
     assert file.load() == ("", [])
     file.save("one", [SHOP, BANK], None)

@@ -77,16 +77,14 @@ HIDES = "which hides it"
         ("@/DNAME @/NS www/A", "@/DNAME+NS", ["below the DNAME of shop.test., which hides it"]),
     ],
 )
-def test_what_cannot_be_answered_is_left_out_alone(
-    records: str, kept: str, left: list[str]
-) -> None:
+def test_only_unservable_records_are_dropped(records: str, kept: str, left: list[str]) -> None:
     found, said = kept_and_left(*records.split())
     assert found == kept
     assert len(said) == len(left)
     assert all(words in text for text, words in zip(said, left, strict=True))
 
 
-def test_a_record_of_another_zone_is_missed_by_nobody() -> None:
+def test_an_out_of_zone_record_does_not_count_as_missed() -> None:
     found = outside(from_text("ns1.panel.test"), type_number("A"), APEX)
     assert not found.is_missed
     assert str(found).startswith(

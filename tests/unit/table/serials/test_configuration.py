@@ -46,7 +46,7 @@ def test_without_a_state_everything_of_ours_is_new() -> None:
     assert serials(continued(alone, {}, {}, NOTHING, NOW, in_doubt=False)) == serials(alone)
 
 
-def test_a_start_continues_what_was_served() -> None:
+def test_a_start_continues_the_served_serials() -> None:
     config = made()
     zones = {
         name: SerialState(serial, digest(config.zones[from_text(name)].contents))
@@ -65,7 +65,7 @@ def test_a_start_continues_what_was_served() -> None:
     ]
 
 
-def test_a_name_that_somebody_else_answers_now_gets_a_newer_serial() -> None:
+def test_a_name_that_moved_to_another_owner_gets_a_newer_serial() -> None:
     config = continued(made(), {}, {}, NOTHING, NOW, in_doubt=False)
     served = make_snapshot(config, {})
     assert renumbered(config, served, NOTHING, NOW + 5).zones is config.zones
@@ -112,7 +112,7 @@ def test_a_name_that_somebody_else_answers_now_gets_a_newer_serial() -> None:
         (from_text("none.test"), NOW + 50, False),
     ],
 )
-def test_what_no_server_could_have_is_ahead(name: bytes, held: int, *, ahead: bool) -> None:
+def test_an_impossible_serial_counts_as_ahead(name: bytes, held: int, *, ahead: bool) -> None:
     config = continued(made(), {}, {}, NOTHING, NOW, in_doubt=False)
     listing = Listing(Catalog(from_text("catalog.test")), 5)
     snapshot = replace(make_snapshot(config, {}), listing=listing)

@@ -126,7 +126,7 @@ def test_only_so_many_names_are_remembered(monkeypatch: pytest.MonkeyPatch) -> N
     assert membership(served_at(default=2, wild=2), config, found.gone).profiles["default"] == 3
 
 
-def test_what_secondaries_have_is_stepped_over() -> None:
+def test_serials_held_by_secondaries_are_skipped() -> None:
     assert with_held(NOTHING, CONFIG, {}, {}) is NOTHING
     held = {from_text("example.com"): 7, WILD: 8, from_text("none.test"): 9}
     found = with_held(NOTHING, CONFIG, held, {"wild": 7, "default": 6, "gone": 5})
@@ -145,7 +145,7 @@ def served_at(*, config: Config = CONFIG, **serials: int) -> Snapshot:
     return make_snapshot(replace(config, profiles=profiles, domains=domains), {})
 
 
-def test_one_more_domain_costs_nothing_for_those_that_are_gone() -> None:
+def test_one_more_domain_costs_nothing_for_removed_domains() -> None:
     new, lost = from_text("new.test"), from_text("lost.test")
     config = with_domains("customer.test, sub.example.com, new.test", "wild.test")
     gone = {lost: 3}

@@ -193,7 +193,7 @@ def test_the_first_answers_after_a_start_keep_the_serial_of_the_same_addresses()
     assert resumed(newer, other, now, in_doubt=False) is newer.zones
 
 
-def test_a_new_configuration_never_goes_back_behind_what_is_served() -> None:
+def test_a_new_configuration_never_lowers_a_served_serial() -> None:
     def zone(found: Contents, serial: int) -> dict[bytes, Zone]:
         return {APEX: Zone(APEX, with_serial(found, serial))}
 

@@ -11,7 +11,7 @@ ONE, TWO, THREE = (from_text(f"{name}.test") for name in ("one", "two", "three")
 OLD = DomainMap.of({ONE: DEFAULT, TWO: DEFAULT, THREE: WILD})
 
 
-def test_the_sums_are_those_of_the_same_domains_in_any_order() -> None:
+def test_the_sums_do_not_depend_on_the_order_of_domains() -> None:
     sums = members(OLD)
     assert members(DomainMap.of({THREE: WILD, TWO: DEFAULT, ONE: DEFAULT})) == sums
     for put, drop in (({TWO: WILD}, []), ({}, [THREE]), ({from_text("new.test"): WILD}, [ONE])):
