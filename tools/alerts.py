@@ -74,8 +74,8 @@ def table() -> str:
 
 def _plain(summary: str) -> str:
     """Return an alert's summary with each template variable replaced by its name."""
-    text = re.sub(r"\{\{ \$labels\.(\w+) \}\}", r"*\1*", summary)
-    return re.sub(r"\{\{ \$value[^}]*\}\}", "*value*", text)
+    text = re.sub(r"\{\{ \$labels\.(\w+) \}\}", r"`{\1}`", summary)
+    return re.sub(r"\{\{ \$value[^}]*\}\}", "`{value}`", text)
 
 
 def page() -> str:

@@ -26,7 +26,7 @@ _LATER = 10 * lapse_seconds(_SETTINGS)
 _EVENTS: dict[str, Callable[[TargetState], TargetState]] = {
     "success": lambda state: step(state, ProbeResult(Reason.OK), 1.0, _SETTINGS),
     "failure": lambda state: step(state, ProbeResult(Reason.UNREACHABLE), 1.0, _SETTINGS),
-    "local trouble": lambda state: step(state, ProbeResult(Reason.LOCAL), 1.0, _SETTINGS),
+    "local error": lambda state: step(state, ProbeResult(Reason.LOCAL), 1.0, _SETTINGS),
     "not renewed": lambda state: lapse(state, _LATER, _SETTINGS),
 }
 
@@ -76,7 +76,7 @@ def _at_the_start(state: TargetState) -> TargetState:
 
 def _name(state: TargetState) -> str:
     """Return a name for a state; states that behave differently get different names."""
-    name = "new by a reload" if health(state) is Health.PENDING else str(state.verdict)
+    name = "added by a reload" if health(state) is Health.PENDING else str(state.verdict)
     down = state.verdict is Verdict.DOWN
     number, what = (state.successes, "success") if down else (state.failures, "failure")
     plural = {"success": "successes", "failure": "failures"}

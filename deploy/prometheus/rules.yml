@@ -40,7 +40,7 @@ groups:
         annotations:
           summary: "{{ $labels.node }}/{{ $labels.role }} ({{ $labels.address }}) refuses mail"
           description: >-
-            The node greets, but the transaction check gets an error reply. Look for a dead filter
+            The node sends its SMTP greeting, but the transaction check gets an error reply. Look for a dead filter
             or a full disk. `rrdns probe {{ $labels.node }}` shows the reply.
           runbook: docs/alerts.md#alerts-about-nodes
 
@@ -58,7 +58,7 @@ groups:
             {{ $labels.node }}/{{ $labels.role }} ({{ $labels.address }}) stalls during a mail
             transaction
           description: >-
-            The node greets, but the transaction check times out. Look for a filter or virus scanner
+            The node sends its SMTP greeting, but the transaction check times out. Look for a filter or virus scanner
             that hangs. `rrdns probe {{ $labels.node }}` shows the step.
           runbook: docs/alerts.md#alerts-about-nodes
 

@@ -637,7 +637,7 @@ tests:
           - exp_labels: {severity: ticket, job: rrdns, instance: "ns1:9353", node: server1, role: primary, address: 192.0.2.11, port: "25", check: transaction, reason: refuses_mail}
             exp_annotations:
               summary: "server1/primary (192.0.2.11) refuses mail"
-              description: "The node greets, but the transaction check gets an error reply. Look for a dead filter or a full disk. `rrdns probe server1` shows the reply."
+              description: "The node sends its SMTP greeting, but the transaction check gets an error reply. Look for a dead filter or a full disk. `rrdns probe server1` shows the reply."
               runbook: docs/alerts.md#alerts-about-nodes
       - {eval_time: 0m, alertname: RrdnsNodeStalls, exp_alerts: []}
       - eval_time: 3m
@@ -646,7 +646,7 @@ tests:
           - exp_labels: {severity: ticket, job: rrdns, instance: "ns1:9353", node: server2, role: primary, address: 192.0.2.21, port: "25", check: transaction, reason: stalls}
             exp_annotations:
               summary: "server2/primary (192.0.2.21) stalls during a mail transaction"
-              description: "The node greets, but the transaction check times out. Look for a filter or virus scanner that hangs. `rrdns probe server2` shows the step."
+              description: "The node sends its SMTP greeting, but the transaction check times out. Look for a filter or virus scanner that hangs. `rrdns probe server2` shows the step."
               runbook: docs/alerts.md#alerts-about-nodes
       - {eval_time: 0m, alertname: RrdnsNodeNotFiltering, exp_alerts: []}
       - eval_time: 3m
@@ -655,7 +655,7 @@ tests:
           - exp_labels: {severity: ticket, job: rrdns, instance: "ns1:9353", node: server3, role: primary, address: 192.0.2.31, port: "25", check: transaction, reason: unfiltered}
             exp_annotations:
               summary: "server3/primary (192.0.2.31) does not filter"
-              description: "The node accepted a spam or virus sample of the transaction check that it used to refuse. It is out of DNS unless its host is failing open. Look for a dead filter that the mail server bypasses."
+              description: "The node accepted a test spam or test virus that it used to refuse. It is out of DNS unless its host is failing open. Look for a dead filter that the mail server bypasses."
               runbook: docs/alerts.md#alerts-about-nodes
       - {eval_time: 0m, alertname: RrdnsNodeCheckFailed, exp_alerts: []}
       - eval_time: 3m
@@ -742,7 +742,7 @@ tests:
           - exp_labels: {severity: page, job: rrdns, instance: "ns1:9353", node: server1, role: primary, address: 192.0.2.11, port: "25", check: transaction, warning: unfiltered}
             exp_annotations:
               summary: "server1/primary (192.0.2.11) does not filter and still receives mail"
-              description: "The node accepted a spam or virus sample of the transaction check that it used to refuse, and `unfiltered: alert` keeps it in DNS. Repair its filter, or take it out with `rrdns node down server1`."
+              description: "The node accepted a test spam or test virus that it used to refuse, and `unfiltered: alert` keeps it in DNS. Repair its filter, or take it out with `rrdns node down server1`."
               runbook: docs/alerts.md#alerts-about-nodes
       - {eval_time: 8m, alertname: RrdnsUnfilteredMail, exp_alerts: []}
       - {eval_time: 14m, alertname: RrdnsSampleNeverRefused, exp_alerts: []}

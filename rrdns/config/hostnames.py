@@ -153,7 +153,7 @@ def check_hostname(name: Name) -> Name:
     names sometimes contain underscores. Letter case is preserved.
     """
     if name == ROOT:
-        raise ValueError("the root is not a host name")
+        raise ValueError("'.' (the DNS root) is not a host name")
     for label in labels(name):
         if not _LABEL.fullmatch(label):
             raise ValueError(

@@ -162,7 +162,9 @@ class RecordReader:
                 self.report.error(self.report.at(*where), "this value appears twice: remove one")
             rdatas[key] = rdata
         if model.values == []:
-            self.report.error(self.report.at(*here, "values"), "the list is empty: name a value")
+            self.report.error(
+                self.report.at(*here, "values"), "the list is empty: add at least one value"
+            )
         ttl = ttl_seconds if model.ttl is None else model.ttl
         return RRset(rrtype, ttl, tuple(rdatas.values())) if rdatas else None
 

@@ -71,7 +71,7 @@ def text(value: Tree) -> str:
         raise _wanted("text", value)
     if value.kind == "bool":
         raise ValueError(
-            f"must be text, and YAML reads {value.text} as true or false: put it in quotes"
+            f"must be text, but YAML reads {value.text} as true or false: put it in quotes"
         )
     return value.text
 

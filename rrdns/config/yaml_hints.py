@@ -24,14 +24,14 @@ _PLAIN_DASH = "begin each item of a list with '- ', a plain dash and a space"
 _STRAIGHT = 'these are typographic quotes: write straight ones (")'
 # Pairs of a substring of libyaml's error message and the advice for its most common cause.
 _MISSED = (
-    ("mapping values", ": put a value that contains ': ' in quotes"),
+    ("mapping values", ": if the value contains a colon and a space, quote the whole value"),
     ("expected ':'", ": write `KEY: VALUE`, with a colon and a space"),
     ("expected key", ": indent it like the lines around it, and put a colon after each key"),
     ("expected '-'", ": begin each item of this list with '- ', all indented alike"),
     ("document start", ": write `KEY: VALUE`, and indent it like the first line of the file"),
     ("unknown escape", ": use single quotes for text that contains a backslash"),
     ("comment or line break", ": remove the symbol before this text"),
-    ("alphabetic or numeric", ": put a value that starts with & or * in quotes"),
+    ("alphabetic or numeric", ": if the value starts with & or *, quote it"),
     ("expected node content", ": a value is missing here, or there is an extra comma"),
     ("expected ',' or", ": close the bracket, or put a comma between its items"),
     ("end of stream", ": close the quote"),
@@ -79,7 +79,7 @@ def advice(text: str, loader: type, problem: str, line: int, column: int) -> str
         return f": remove this {here}, or add its opening bracket"
     sign = here if here and here in "@`%" else source[column - 1 : column]
     if sign and sign in "@`%*&":
-        return f": put a value that starts with {sign} in quotes"
+        return f": if the value starts with {sign}, quote it"
     return next((words for fragment, words in _MISSED if fragment in problem), "")
 
 

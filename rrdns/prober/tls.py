@@ -57,7 +57,7 @@ class TlsDialogue:
         """Process bytes received from the peer; return the events in order."""
         self._octets += len(data)
         if self._octets > (MAX_BYTES if self.is_secured else MAX_HANDSHAKE_BYTES):
-            return self._dialogue.tls_failed("the peer sent too much")
+            return self._dialogue.tls_failed("the node sent more data than a TLS session needs")
         self._incoming.write(data)
         return self._go_on()
 
@@ -65,7 +65,7 @@ class TlsDialogue:
         """Process the end of the peer's data; return the events."""
         if self.is_secured:
             return self._dialogue.receive_eof()
-        return self._dialogue.tls_failed("the peer closed the connection in the handshake")
+        return self._dialogue.tls_failed("the node closed the connection during the TLS handshake")
 
     def encrypt(self, data: bytes) -> None:
         """Encrypt a command for `outgoing`, and reset the size limit for its reply."""

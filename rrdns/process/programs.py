@@ -29,4 +29,6 @@ def why_not_started(words: Sequence[str], error: Exception) -> str:
 
 def how_ended(code: int) -> str:
     """Describe a process's return code in words; a negative code means death by a signal."""
-    return f"was ended by {signal.Signals(-code).name}" if code < 0 else f"ended with {code}"
+    return (
+        f"was ended by {signal.Signals(-code).name}" if code < 0 else f"exited with status {code}"
+    )

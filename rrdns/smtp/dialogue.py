@@ -139,7 +139,7 @@ class Dialogue:
         code = int(self._code) if self._code else None
         result = ProbeResult(Reason.PROTOCOL, self.phase, code, text)
         return [
-            DialogueResult(result, "the peer closed the connection during the SMTP session"),
+            DialogueResult(result, "the node closed the connection during the SMTP session"),
             *self._end(),
         ]
 
@@ -179,7 +179,7 @@ class Dialogue:
         if self._code is None or is_late_refusal:
             self._code, self._text = code, printable(text or b"")
         elif code != self._code:
-            return self._malformed(line, "the codes within one reply differ")
+            return self._malformed(line, "the lines of one SMTP reply have different codes")
         elif text and code == b"250" and text.upper().split()[:1] == [b"STARTTLS"]:
             self._offers_tls = self._offers_tls or self._step is Step.EHLO
         return () if dash == b"-" else self._reply(int(code))
@@ -216,7 +216,7 @@ class Dialogue:
         # A peer may send 421 at any time; any other reply has to wait for our command. Plain text
         # that arrives before the handshake must not count as protected by TLS (CVE-2011-0411).
         if early and (after is Step.HANDSHAKE or not b"421".startswith(early[:3])):
-            return self._malformed(early, "the peer sent data out of turn")
+            return self._malformed(early, "the node sent data when no reply was expected")
         self._step = after
         if after is Step.STARTTLS and not self._offers_tls:
             judged = DialogueResult(

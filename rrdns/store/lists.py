@@ -221,7 +221,7 @@ def _split(path: Path) -> tuple[bytes, _Check | None, bytes]:
 def _verify(source: str, first: bytes, check: _Check | None, content: bytes) -> None:
     """Raise ValueError if the parts of a file are damaged."""
     if first != _first_line(source):
-        raise ValueError("its first line is damaged" if first else "it is empty")
+        raise ValueError("the first line is damaged" if first else "it is empty")
     if check is not None:
         if len(content) < check.length:
             raise ValueError(f"it is truncated: {check.length - len(content)} bytes are missing")
@@ -231,7 +231,7 @@ def _verify(source: str, first: bytes, check: _Check | None, content: bytes) -> 
                 " `#rrdns check`"
             )
     elif content.startswith(b"#rrdns "):
-        raise ValueError("its second line is damaged")
+        raise ValueError("the second line is damaged")
     # Check the syntax of content that no checksum covers, but only for the API's list. Other lists
     # may be copies of domain files, which can have invalid lines.
     if source == API and (check is None or check.length < len(content)):

@@ -55,7 +55,7 @@ class OverrideFile:
 
 def _overrides(document: Mapping[str, Any]) -> dict[Place, Override]:
     if set(document) != {"overrides"}:
-        raise ValueError("it is not an overrides file")
+        raise ValueError("the file does not contain overrides")
     return dict(map(_entry, document["overrides"]))
 
 

@@ -165,7 +165,7 @@ class SerialFile:
         # A crash may have left the last line incomplete.
         *lines, torn = self._log.read_bytes().split(b"\n")
         if torn[:1] not in b"[{":
-            raise ValueError("its last line is damaged")
+            raise ValueError("the last line is damaged")
         return [json.loads(line) for line in lines]
 
     def _is_copy(self, inode: int, written_at: float) -> bool:

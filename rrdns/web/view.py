@@ -111,8 +111,8 @@ class Cluster(NamedTuple):
         why = f": {self.why}" if self.why else ""
         if self.alone_since is not None:
             yield (
-                "this server is alone: it has used only its own health checks since"
-                f" {utc(self.alone_since)}, until etcd accepts its votes{why}"
+                "this server is alone: etcd does not accept its votes, so it has used only its own"
+                f" health checks since {utc(self.alone_since)}{why}"
             )
         elif not self.connected:
             yield f"no connection to etcd; the last votes of the other members still count{why}"

@@ -261,7 +261,7 @@ def _domain(line: bytes) -> Name:
             raise ValueError(f"{short!r} {what}")
     name = absolute(shown)
     if name == ROOT:
-        raise ValueError("the root is not a domain")
+        raise ValueError("'.' (the DNS root) is not a domain")
     check_hostname(name)
     parts = labels(name)
     if len(parts) < 2:

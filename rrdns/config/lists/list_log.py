@@ -69,7 +69,7 @@ def check_syntax(text: bytes) -> None:
     if b"\n" + _END_OF_THE_WHOLE not in text and not text.startswith(_END_OF_THE_WHOLE):
         raise ValueError("it is truncated: its end marker (*) is missing")
     if not text.startswith((_SOURCE, b"+", _END_OF_THE_WHOLE)):
-        raise ValueError("its first domains have no profile")
+        raise ValueError("the domains at the start of the file have no profile")
 
 
 def read_list(text: bytes, profiles: Mapping[str, Profile]) -> tuple[DomainMap, int]:

@@ -8,7 +8,7 @@ from rrdns.model.settings import Endpoint
 
 _PORT = 9
 
-ONLY_THIS_ONE = "this is the server itself, so no answers are compared: list its peers"
+ONLY_THIS_ONE = "this address is the server itself, so no answers are compared: list its peers"
 
 
 def is_local(address: str) -> bool:

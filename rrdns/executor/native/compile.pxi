@@ -13,7 +13,7 @@ cdef void fill_entry(entry_t *to, Arena arena, object entry, int rrtype) except 
     cdef body_t *made = <body_t *> arena.take(len(bodies) * sizeof(body_t))
     cdef Py_ssize_t index
     if not bodies or [len(head) for head in entry.heads] != [10] * 4:
-        raise ValueError("an entry has at least one body, and four heads of ten octets")
+        raise ValueError("an entry has at least one body, and four heads of ten bytes")
     for index, head in enumerate(entry.heads):
         memcpy(to.heads[index], <const uint8_t *> <bytes> head, 10)
     for index, body in enumerate(bodies):
@@ -35,7 +35,7 @@ cdef const presigned_t *new_presigned(Arena arena, object presigned) except NULL
     cdef Py_ssize_t index
     cdef uint32_t end
     if len(presigned.layout) != LAYOUT:
-        raise ValueError(f"a layout has {LAYOUT} octets")
+        raise ValueError(f"a layout has {LAYOUT} bytes")
     memcpy(made.layout, <const uint8_t *> <bytes> presigned.layout, LAYOUT)
     made.presignature_octets = LAYOUT
     made.size = presigned.octets

@@ -249,7 +249,7 @@ cdef uint8_t *copy_of(bytes octets, size_t capacity) except NULL:
 
 cdef void check_asker(uint32_t slot, bytes client) except *:
     if slot >= SLOT_COUNT or len(client) not in (4, 16):
-        raise ValueError("a slot is from 0 to 3, and a packed address has 4 octets or 16")
+        raise ValueError("a slot is from 0 to 3, and a packed address has 4 or 16 bytes")
 
 
 cdef NativeTable as_native(object table, NativeTable previous):

@@ -254,7 +254,7 @@ cdef class NativeTable:
     cdef void _fill_options(self, object snapshot, NativeTable previous) except *:
         cdef bytes secrets = b"".join(snapshot.cookie_secrets)
         if len(secrets) != SECRET * len(snapshot.cookie_secrets):
-            raise ValueError(f"a cookie secret has {SECRET} octets")
+            raise ValueError(f"a cookie secret has {SECRET} bytes")
         self.raw.udp_payload = snapshot.udp_payload
         self.raw.is_signed = bool(snapshot.signed)
         self.raw.secrets = copied(self.arena, secrets)

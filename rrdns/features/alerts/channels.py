@@ -335,7 +335,7 @@ class Page:
         except aiohttp.ClientSSLError as error:
             raise UnavailableError(f"TLS failed{via}: {about_tls(error)}") from None
         except aiohttp.ServerDisconnectedError:
-            raise HookError(f"it closed the connection without an answer{via}") from None
+            raise HookError(f"the server closed the connection without a response{via}") from None
         except aiohttp.ClientConnectorError as error:
             raise UnavailableError(f"cannot be reached{via}: {reason_of(error)}") from None
         except (aiohttp.ClientError, OSError) as error:

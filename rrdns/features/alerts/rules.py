@@ -66,26 +66,26 @@ RULES: Final = (
         "The fast health check from {{ $labels.instance }} fails. The address is out of DNS unless"
         " its host is failing open. `rrdns probe {{ $labels.node }}` shows the SMTP dialogue.",
         "operations.md#a-node-is-down", unsure=_STILL_DOWN, shared=True,
-        remark="Covers only the fast check; the other checks have their own alerts.",
+        remark="This alert covers only the fast check; the other checks have their own alerts.",
     ),
     Rule(
         "RrdnsNodeRefusesMail", "ticket", "20s", _down_by('reason="refuses_mail"'),
         _NODE + " refuses mail",
-        "The node greets, but the transaction check gets an error reply. Look for a dead filter or"
-        " a full disk. `rrdns probe {{ $labels.node }}` shows the reply.",
+        "The node sends its SMTP greeting, but the transaction check gets an error reply. Look for"
+        " a dead filter or a full disk. `rrdns probe {{ $labels.node }}` shows the reply.",
         "alerts.md#alerts-about-nodes", unsure=_STILL_DOWN, shared=True,
     ),
     Rule(
         "RrdnsNodeStalls", "ticket", "20s", _down_by('reason="stalls"'),
         _NODE + " stalls during a mail transaction",
-        "The node greets, but the transaction check times out. Look for a filter or virus scanner"
-        " that hangs. `rrdns probe {{ $labels.node }}` shows the step.",
+        "The node sends its SMTP greeting, but the transaction check times out. Look for a filter"
+        " or virus scanner that hangs. `rrdns probe {{ $labels.node }}` shows the step.",
         "alerts.md#alerts-about-nodes", unsure=_STILL_DOWN, shared=True,
     ),
     Rule(
         "RrdnsNodeNotFiltering", "ticket", "20s", _down_by('reason="unfiltered"'),
         _NODE + " does not filter",
-        "The node accepted a spam or virus sample of the transaction check that it used to refuse."
+        "The node accepted a test spam or test virus that it used to refuse."
         " It is out of DNS unless its host is failing open. Look for a dead filter that the mail"
         " server bypasses.",
         "alerts.md#alerts-about-nodes", unsure=_STILL_DOWN, shared=True,
@@ -103,7 +103,7 @@ RULES: Final = (
         f'rrdns_check_warning{{warning="unfiltered"}} == 1 and on ({_TARGET})'
         " rrdns_node_in_rotation == 1",
         _NODE + " does not filter and still receives mail",
-        "The node accepted a spam or virus sample of the transaction check that it used to refuse,"
+        "The node accepted a test spam or test virus that it used to refuse,"
         " and `unfiltered: alert` keeps it in DNS. Repair its filter, or take it out with `rrdns"
         " node down {{ $labels.node }}`.",
         "alerts.md#alerts-about-nodes", unsure=_STILL_DOWN, shared=True,

@@ -16,7 +16,7 @@ def mailbox(value: Tree) -> str:
     """Read a mail recipient: an address or a local user name. Raises ValueError."""
     found = scalars.text(value)
     if re.search(r"[^,\s]+[,;]\s*\S", found):
-        raise ValueError("write several as a list: [ops@example.com, root]")
+        raise ValueError("write several recipients as a list: [ops@example.com, root]")
     if not _MAILBOX.fullmatch(found):
         raise ValueError(
             f"{scalars.shown(found)} is not a mail address: write it like ops@example.com"

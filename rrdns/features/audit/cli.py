@@ -141,7 +141,7 @@ def audit(
         except KeyboardInterrupt:
             stack.close()
             _show([results[domain] for domain in wanted if domain in results], form)
-            hint = "" if resume else "; with --resume FILE, an audit can be continued"
+            hint = "" if resume else "; use --resume FILE to continue an interrupted audit"
             click.echo(f"interrupted after {len(results)} of {len(wanted)} domains{hint}", err=True)
             sys.exit(EXIT_INTERRUPTED)
     if resume is not None:

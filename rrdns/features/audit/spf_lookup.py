@@ -75,7 +75,9 @@ class SpfReader:
                 else:
                     mistakes.append(f"{term.written!r} leads to {len(below) or 'no'} SPF records")
         if len(asked) > MAX_LOOKUPS:
-            mistakes.append(f"it needs more than {MAX_LOOKUPS} lookups; remove what is not used")
+            mistakes.append(
+                f"it needs more than {MAX_LOOKUPS} DNS lookups; remove what is not used"
+            )
         mistakes += await self._miscounts(asked, domain, exchanges)
         names = frozenset(each.name for each in asked if each.passes and each.rrtype == TXT)
         passing = [(owner, record) for owner, record, passes, _ in waiting if passes]

@@ -41,14 +41,16 @@ def _parent(zone: ExpectedZone, parent: Parent) -> Iterator[Result]:
         text = "no name server of the parent zone replies to this machine on port 53"
         yield SkippedCheck(subject, text, _PARENT_CODES)
     elif not findings:
-        yield PassedCheck(subject, f"the parent delegates it to {names(zone.nameservers)}")
+        yield PassedCheck(subject, f"the parent delegates this zone to {names(zone.nameservers)}")
 
 
 def _referral(zone: ExpectedZone, referral: Referral) -> Iterator[Finding]:
     subject, ours = shown(zone.apex), zone.nameservers.keys()
     if not referral.nameservers:
         remedy = f"In the parent zone, replace the records of {subject} by NS {names(ours)}."
-        yield Finding(Code.NOT_DELEGATED, subject, "the parent has no NS records for it", remedy)
+        yield Finding(
+            Code.NOT_DELEGATED, subject, "the parent has no NS records for this zone", remedy
+        )
         return
     if referral.cut != zone.apex:
         cut = shown(referral.cut)
@@ -57,11 +59,14 @@ def _referral(zone: ExpectedZone, referral: Referral) -> Iterator[Finding]:
         yield Finding(Code.WRONG_CUT, subject, text, remedy)
         return
     if foreign := referral.nameservers - ours:
-        text = f"the parent delegates it to {names(foreign)}, which the configuration does not list"
+        text = (
+            f"the parent delegates this zone to {names(foreign)}, which the configuration does not"
+            " list"
+        )
         remedy = f"In the parent zone, remove NS {names(foreign)}; or add it to `nameservers`."
         yield Finding(Code.NS_FOREIGN, subject, text, remedy)
     if missing := ours - referral.nameservers:
-        text = f"the parent does not delegate it to {names(missing)}"
+        text = f"the parent does not delegate this zone to {names(missing)}"
         remedy = f"In the parent zone, add NS {names(missing)} for {subject}."
         yield Finding(Code.NS_MISSING, subject, text, remedy, Severity.WARNING)
     if referral.glue is None:
@@ -85,7 +90,9 @@ def _ds(zone: ExpectedZone, observed: ObservedZone) -> Iterator[Result]:
         yield SkippedCheck(subject, "the query for its DS records failed", (Code.DS_MISMATCH,))
         return
     if not ds:
-        yield PassedCheck(subject, "the parent has no DS record, so resolvers do not validate it")
+        yield PassedCheck(
+            subject, "the parent has no DS record, so resolvers do not validate this zone"
+        )
         return
     keys = {each.address: each.dnskeys for each in observed.servers if each.dnskeys is not None}
     wrong = [
@@ -106,7 +113,9 @@ def _ds(zone: ExpectedZone, observed: ObservedZone) -> Iterator[Result]:
     elif keys:
         yield PassedCheck(subject, "the parent's DS record matches our key")
     else:
-        yield SkippedCheck(subject, "no name server returned its keys", (Code.DS_MISMATCH,))
+        yield SkippedCheck(
+            subject, "no name server returned the zone's DNSKEY records", (Code.DS_MISMATCH,)
+        )
 
 
 def _server(subject: str, server: Server, observed: ObservedZone) -> Result:
@@ -118,7 +127,7 @@ def _server(subject: str, server: Server, observed: ObservedZone) -> Result:
     has_spare = any(each.has_route and not (each.silent or each.lame) for each in observed.servers)
     severity = Severity.WARNING if has_spare else Severity.ERROR
     if server.lame:
-        text = f"{label} is not authoritative for it: {server.lame}"
+        text = f"{label} is not authoritative for this zone: {server.lame}"
         remedy = f"Add the zone on that server, or correct the address of {shown(server.name)}."
         return Finding(Code.NS_LAME, subject, text, remedy, severity)
     if not server.silent:

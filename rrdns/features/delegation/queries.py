@@ -226,7 +226,11 @@ async def _query_server(zone: ExpectedZone, name: Name, address: str, parent: Pa
 def _lameness(reply: Reply, apex: Name) -> str:
     if reply.rcode != NOERROR:
         return f"it answers {_rcode_text(reply)}"
-    return "" if reply.authoritative and records(reply, SOA, apex) else "it has no such zone"
+    return (
+        ""
+        if reply.authoritative and records(reply, SOA, apex)
+        else "the server does not have this zone"
+    )
 
 
 def _read_referral(reply: Reply, zone: Name, name: Name) -> Referral | None:

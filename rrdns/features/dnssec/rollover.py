@@ -243,7 +243,7 @@ def next_step(keys: Sequence[Key], now: int) -> tuple[str, int | None]:
     end = min((time for time in deletions if time > now), default=None)
     if current is Phase.NEW_KEY:
         ready = max(key.timing.sync_delete or 0 for key in keys)
-        return "the new key is offered to the parent once it is in all caches", ready
+        return "the new DS can be submitted once the new key is in all caches", ready
     if current is Phase.NEW_DS:
         return (
             "replace the DS at the parent with the new one from `dnssec ds`, then run `dnssec roll"

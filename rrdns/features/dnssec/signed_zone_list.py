@@ -38,8 +38,8 @@ def read_memory(text: bytes | str) -> frozenset[Name | str]:
     """Return the zones and profiles that are signed; raises ValueError for a damaged file."""
     found = json.loads(text)
     if not isinstance(found, dict) or found.get("format") != _FORMAT:
-        raise ValueError(f"it is not in format {_FORMAT}")
+        raise ValueError(f"the file is not in format {_FORMAT}")
     names = found.get("signed")
     if not isinstance(names, list) or not all(isinstance(name, str) for name in names):
-        raise ValueError("it has no list of signed zones")
+        raise ValueError("the file has no list of signed zones")
     return frozenset(map(holder_of, names))

@@ -127,7 +127,7 @@ def _advice(document: Any) -> str:
     suggested = _path_of_a_name(document, _DEPTH)
     if suggested is None:
         return ""
-    why = "its keys are the domains: " if suggested.endswith("*~") else ""
+    why = "the domains are the keys of a JSON object: " if suggested.endswith("*~") else ""
     return f"; {why}write path: {suggested!r}"
 
 

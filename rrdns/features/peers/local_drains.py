@@ -76,7 +76,7 @@ class LocalDrains:
                     self._unlock(request)
                     return {}
                 case other:
-                    raise PeerError(f"it does not know the request {other!r}")
+                    raise PeerError(f"that server does not support the request {other!r}")
         except (NoSuchNodeError, ValueError, KeyError, TypeError) as error:
             raise PeerError(str(error)) from None
 
@@ -174,4 +174,4 @@ class LocalDrains:
             is_outvoted = self._publisher.config.cluster and state.verdict is Verdict.DOWN
             if state.successes or is_outvoted:
                 return None
-        return "it has not passed a health check since the drain ended"
+        return "the node has not passed a health check since the drain ended"

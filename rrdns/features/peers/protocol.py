@@ -33,10 +33,10 @@ _UDP_PAYLOAD_BYTES: Final = 1232
 _CHANGE_SECONDS: Final = 12.0
 _READ_SECONDS: Final = 4.0
 _FAULTS: Final = {
-    "badsig": "it has a different secret in peers.secret_file",
+    "badsig": "that server has a different secret in peers.secret_file",
     "badtime": "its clock differs from this server's by more than five minutes",
 }
-_NO_KEY: Final = "it has no peers.secret_file, runs an older release, or is not rrdns"
+_NO_KEY: Final = "that server has no peers.secret_file, runs an older release, or is not rrdns"
 
 
 class PeerError(Exception):

@@ -126,7 +126,8 @@ async def _query(
                 # Read the first message straight from the socket. A small change fits in one
                 # message, and setting up an asyncio stream would take longer.
                 first = await _next(
-                    partial(_read, connection), "it does not respond to the transfer request"
+                    partial(_read, connection),
+                    "the primary does not respond to the transfer request",
                 )
                 if not incoming.take(_checked(first, chain)):
                     await _take_rest(connection, incoming, chain)
@@ -145,7 +146,7 @@ async def _query(
         fault = Fault.INVALID if is_connected else Fault.UNREACHABLE
         raise TransferError(fault, text) from None
     if chain is not None and not chain.is_complete:
-        raise TransferError(Fault.KEY, "the last message is not signed")
+        raise TransferError(Fault.KEY, "the last message of the transfer is not signed")
     return incoming
 
 
@@ -157,7 +158,9 @@ async def _take_rest(
     try:
         is_over = False
         while not is_over:
-            more = await _next(reader.readexactly, "it stopped in the middle of the transfer")
+            more = await _next(
+                reader.readexactly, "the primary stopped in the middle of the transfer"
+            )
             # Parse in a thread so that the event loop keeps reading: Knot closes a connection that
             # is not read for half a second.
             is_over = await asyncio.to_thread(incoming.take, _checked(more, chain))
@@ -210,8 +213,8 @@ def _checked(message: bytes, chain: Chain | None) -> bytes:
     key = to_text(chain.key.name).removesuffix(".")
     if len(message) > 3 and message[3] & 15 == NOTAUTH:
         text = (
-            f"it refuses the key {key}: check that the key name, algorithm, secret and clock match"
-            " on both servers"
+            f"the primary refuses the key {key}: check that the key name, algorithm, secret and"
+            " clock match on both servers"
         )
     else:
         text = f"a message is not signed with the key {key}, or was changed"

@@ -166,7 +166,7 @@ class PrimaryTransfer:
             rrtype, rrclass, ttl, length = struct.unpack_from("!HHIH", message, at)
             end += length
         if end > len(message):
-            raise _invalid("a message ends inside of a record")
+            raise _invalid("a message ends in the middle of a record")
         if owner is None or (owner and rrtype == SOA):
             self._leave_out(message, position, rrtype)
             return end

@@ -162,7 +162,7 @@ def read_whole_zones(
         if has_others and not count:
             report.warning(
                 place,
-                "earlier items already match all files of this pattern: move this item before them",
+                "earlier items of `domains` already match all these files: move this item up",
             )
         elif not count and not unread.failed:
             report.warning(place, "there is no such file: did an export fail?")

@@ -16,9 +16,9 @@ GREETING, OFFER, PLAIN, GO = (
     b"220 go\r\n",
 )
 BYE = b"221 bye\r\n"
-CLOSED = "the peer closed the connection during the SMTP session"
+CLOSED = "the node closed the connection during the SMTP session"
 NO_REPLY = "this is not an SMTP reply"
-EARLY_DETAIL = "the peer sent data out of turn"
+EARLY_DETAIL = "the node sent data when no reply was expected"
 
 
 def tls(name: str, *turns: bytes, result: ProbeResult, said: str = "", detail: str = "") -> Case:

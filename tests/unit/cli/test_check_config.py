@@ -129,4 +129,4 @@ def test_lists_of_others_are_fetched_on_demand(rrdns: Rrdns, config_path: Path) 
     config_path.write_text(f"{rest}{item}  - {{command: {{run: ['false']}}}}\n")
     result = rrdns("check-config", "--fetch")
     assert result.exit_code == 1
-    assert "false: it ended with 1" in result.stderr
+    assert "false: it exited with status 1" in result.stderr

@@ -102,7 +102,7 @@ def test_the_labels_before_an_apex() -> None:
 def test_a_host_name_has_letters_digits_hyphens_and_underscores() -> None:
     name = from_text("a-1._b.test.")
     assert hostnames.check_hostname(name) == name
-    with pytest.raises(ValueError, match="the root is not a host name"):
+    with pytest.raises(ValueError, match=r"DNS root\) is not a host name"):
         hostnames.check_hostname(ROOT)
     for label in ("a-", "*", "a\\.b"):
         with pytest.raises(ValueError, match="cannot be part of a host name"):

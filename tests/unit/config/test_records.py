@@ -116,7 +116,7 @@ def test_static_records_have_the_default_ttl_or_their_own() -> None:
             "this record needs either `value` or `values` (a list)",
         ),
         ("type: A, values: [192.0.2.1, 192.0.2.1]", "this value appears twice: remove one"),
-        ("type: A, values: []", "the list is empty: name a value"),
+        ("type: A, values: []", "the list is empty: add at least one value"),
         ("type: A, value: 192.0.2.x", ""),
     ],
 )

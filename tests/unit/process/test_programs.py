@@ -35,4 +35,4 @@ def test_errors_without_an_errno() -> None:
 
 
 def test_how_a_program_ended() -> None:
-    assert (how_ended(3), how_ended(-9)) == ("ended with 3", "was ended by SIGKILL")
+    assert (how_ended(3), how_ended(-9)) == ("exited with status 3", "was ended by SIGKILL")

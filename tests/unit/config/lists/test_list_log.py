@@ -76,7 +76,7 @@ def test_a_text_begins_with_the_digest_of_its_source() -> None:
     [
         (b"+default\none.test\0\0\n*\n", "a line is damaged"),
         (b"+default\none.test\n", "it is truncated"),
-        (b"one.test\n*\n", "its first domains have no profile"),
+        (b"one.test\n*\n", "the domains at the start of the file have no profile"),
     ],
 )
 def test_damage_is_named_but_a_torn_last_line_is_none(text, damage):

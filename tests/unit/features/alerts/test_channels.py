@@ -92,8 +92,11 @@ async def test_a_program_need_not_read_and_may_leave_a_child_behind() -> None:
     ("command", "why"),
     [
         (["/nowhere/tell"], "cannot run /nowhere/tell: No such file or directory"),
-        (python("sys.exit('first\\nno money')"), f"{sys.executable} ended with 1: no money"),
-        (python("sys.exit(3)"), f"{sys.executable} ended with 3"),
+        (
+            python("sys.exit('first\\nno money')"),
+            f"{sys.executable} exited with status 1: no money",
+        ),
+        (python("sys.exit(3)"), f"{sys.executable} exited with status 3"),
         (["/bin/sh", "-c", "kill -9 $$"], "/bin/sh was ended by SIGKILL"),
         (python("time.sleep(60)"), f"{sys.executable} did not finish within 0.5 s"),
         (["/bin/sh", "-c", "echo wait >&2; sleep 60"], "/bin/sh did not finish within 0.5 s: wait"),
@@ -379,7 +382,7 @@ async def test_mail_leaves_by_smtp_where_the_program_cannot_work(
 
 async def test_a_recipient_that_sendmail_refuses_does_not_stop_the_others(sendmail: Path) -> None:
     sendmail.write_text('#!/bin/sh\ncase "$*" in *typo*) exit 67;; esac\necho "$*" >> "$0.log"\n')
-    with pytest.raises(PartialDeliveryError, match=r"typo: .* ended with 67") as error:
+    with pytest.raises(PartialDeliveryError, match=r"typo: .* exited with status 67") as error:
         await Mail(["root", "typo", "ops"]).send(MESSAGE)
     assert error.value.deferred == ["typo"]
     assert sendmail.with_suffix(".log").read_text() == "-i root\n-i ops\n"
@@ -444,7 +447,7 @@ async def test_without_a_mail_server_the_program_is_tried(
     # Set the setgid bit again: the kernel cleared it when an ordinary user wrote the file.
     sendmail.chmod(0o2755)
     with pytest.raises(
-        HookError, match=r"no mail server answers.*sendmail ended with 1: no rights"
+        HookError, match=r"no mail server answers.*sendmail exited with status 1: no rights"
     ):
         await Mail(["root"]).send(MESSAGE)
     monkeypatch.setattr(alerthooks, "_PLACES", "")

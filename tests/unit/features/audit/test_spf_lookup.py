@@ -59,7 +59,7 @@ async def test_a_domain_may_have_none_or_several():
 async def test_a_record_without_an_end_is_left_after_eleven_questions():
     found = await _read("v=spf1 redirect=shop.test")
     assert found.lookups == 11
-    assert found.mistake == "it needs more than 10 lookups; remove what is not used"
+    assert found.mistake == "it needs more than 10 DNS lookups; remove what is not used"
 
 
 @pytest.mark.parametrize(

@@ -92,11 +92,11 @@ def test_the_screen_and_the_page_show_votes_and_since_when_a_server_is_alone() -
     screen.print(render(document, UNIX_NOW))
     text = screen.export_text()
     assert "cluster: ns1; members: ns1, ns2; quorum majority" in text
-    alone = "this server is alone: it has used only its own health checks since 2023-11-14 22:13:20"
-    assert f"cluster: {alone} UTC, until" in text
+    assert "cluster: this server is alone: etcd does not accept its votes" in text
+    assert "only its own health checks since 2023-11-14 22:13:20 UTC" in text
     assert re.search(r"192\.0\.2\.11:25 +up +ns2 up; ns1 down +in ", text)
     page = "".join(page_of(view, summary(view), document["nodes"], document["hosts"]))
-    assert alone in page
+    assert "this server is alone" in page
     assert "in rotation; ns2 up; ns1 down" in page
     # A member that is cut off counts as not connected even if etcd responds, as a full etcd does
     # while it rejects votes.

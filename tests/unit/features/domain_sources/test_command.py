@@ -25,8 +25,8 @@ async def test_the_output_is_the_list() -> None:
     ("run", "trouble", "said"),
     [
         (("sh", "-c", "echo one.test; echo 'no database' >&2; exit 3"), FailureReason.REFUSED,
-         "it ended with 3: no database"),
-        (("false",), FailureReason.REFUSED, "it ended with 1"),
+         "it exited with status 3: no database"),
+        (("false",), FailureReason.REFUSED, "it exited with status 1"),
         (("/nowhere/list",), FailureReason.LOCAL,
          "cannot run /nowhere/list: No such file or directory"),
         (("a\0b",), FailureReason.LOCAL, "embedded null byte"),

@@ -56,8 +56,16 @@ def test_a_page_without_the_path_is_an_error(written: str, document: Any, said: 
 @pytest.mark.parametrize(
     ("written", "document", "said"),
     [
-        ("", {"a.test": {}, "b.test": {}}, "its keys are the domains: write path: '*~'"),
-        ("[*]", {"data": {"a.test": {}}}, "its keys are the domains: write path: 'data.*~'"),
+        (
+            "",
+            {"a.test": {}, "b.test": {}},
+            "the domains are the keys of a JSON object: write path: '*~'",
+        ),
+        (
+            "[*]",
+            {"data": {"a.test": {}}},
+            "the domains are the keys of a JSON object: write path: 'data.*~'",
+        ),
         (
             "",
             {"data": [{"id": 1, "name": "a.test"}]},

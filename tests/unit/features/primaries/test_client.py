@@ -173,10 +173,10 @@ async def test_a_signed_stream_is_one_chain() -> None:
     for keys, why in (
         ({0: None}, "is not signed with the key panel"),
         ({1: OTHER}, "is not signed with the key panel"),
-        ({2: None}, "the last message is not signed"),
+        ({2: None}, "the last message of the transfer is not signed"),
     ):
         fault, text = await _fault(signed(*texts, keys=keys), KEY)
         assert fault is Fault.KEY
         assert why in text
     refused = await _fault(lambda query: [message(ident=query.id, rcode=9)], KEY)
-    assert "it refuses the key panel" in refused[1]
+    assert "the primary refuses the key panel" in refused[1]

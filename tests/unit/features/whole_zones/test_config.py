@@ -276,7 +276,7 @@ def test_the_first_item_that_finds_a_file_has_it(path: Path) -> None:
     told = [str(each) for each in load(path).problems]
     (problem,) = (each for each in told if "zone_files" in each)
     assert problem.endswith(
-        "earlier items already match all files of this pattern: move this item before them"
+        "earlier items of `domains` already match all these files: move this item up"
     )
 
 
