@@ -27,14 +27,14 @@ _EVENTS: dict[str, Callable[[TargetState], TargetState]] = {
     "success": lambda state: step(state, ProbeResult(Reason.OK), 1.0, _SETTINGS),
     "failure": lambda state: step(state, ProbeResult(Reason.UNREACHABLE), 1.0, _SETTINGS),
     "local error": lambda state: step(state, ProbeResult(Reason.LOCAL), 1.0, _SETTINGS),
-    "not renewed": lambda state: lapse(state, _LATER, _SETTINGS),
+    "stale result": lambda state: lapse(state, _LATER, _SETTINGS),
 }
 
 
 def table() -> str:
     """Return the table of all states that can be reached, in Markdown."""
     states = {_name(state): state for state in _reachable()}
-    columns = ("state", "counts as", "next probe after", *(f"{event} →" for event in _EVENTS))
+    columns = ("state", "counts as", "next check after", *(f"{event} →" for event in _EVENTS))
     lines = [_row(columns), _row(["---"] * len(columns))]
     for name, state in states.items():
         after = [_name(event(state)) for event in _EVENTS.values()]

@@ -132,7 +132,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: >-
-            {{ $labels.node }}/{{ $labels.role }} ({{ $labels.address }}) has never refused a sample
+            {{ $labels.node }}/{{ $labels.role }} ({{ $labels.address }}) has never refused a test spam or virus
           description: >-
             The transaction check cannot tell whether this node filters. Either its filter is broken
             or exempts the check, or it filters after the queue: then remove `samples` for this node
@@ -150,7 +150,7 @@ groups:
         annotations:
           summary: >-
             {{ $labels.node }}/{{ $labels.role }} ({{ $labels.address }}): the {{ $labels.check }}
-            check warns: {{ $labels.warning }}
+            check reports a warning: {{ $labels.warning }}
           description: >-
             A warning removes no node from DNS, but {{ $labels.instance }} may miss a failure while
             it lasts. `rrdns status` shows the details.
@@ -279,7 +279,7 @@ groups:
         for: 5m
         labels: {severity: ticket}
         annotations:
-          summary: "The list of domains {{ $labels.source }} lost many domains and is held back"
+          summary: "The domain list {{ $labels.source }} lost many domains and is held back"
           description: >-
             The last good list stays active on {{ $labels.instance }}, so new domains are not
             served. Fix the list, or confirm the removals: `rrdns domain accept '{{ $labels.source |
@@ -291,7 +291,7 @@ groups:
         for: 15m
         labels: {severity: ticket}
         annotations:
-          summary: "The list of domains {{ $labels.source }} cannot be fetched"
+          summary: "The domain list {{ $labels.source }} cannot be fetched"
           description: >-
             The last good list stays active on {{ $labels.instance }}, so new domains are not
             served. `rrdns status` shows the reason.
@@ -305,7 +305,7 @@ groups:
         for: 5m
         labels: {severity: ticket}
         annotations:
-          summary: "The list of domains {{ $labels.source }} is {{ $value | humanizeDuration }} old"
+          summary: "The domain list {{ $labels.source }} is {{ $value | humanizeDuration }} old"
           description: "`rrdns status` on {{ $labels.instance }} shows why it cannot be updated."
           runbook: docs/domains.md#a-source-that-fails
 
@@ -511,7 +511,7 @@ groups:
         for: 1h
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $value }} filtered domains have the finding {{ $labels.code }}"
+          summary: "The audit reports {{ $labels.code }} for {{ $value }} domains"
           description: >-
             Their mail does not pass the filter, or does not arrive. The page /audit has the text to
             send to each customer.

@@ -179,7 +179,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: ticket, job: rrdns, instance: "ns1:9353", source: domains.txt}
             exp_annotations:
-              summary: "The list of domains domains.txt lost many domains and is held back"
+              summary: "The domain list domains.txt lost many domains and is held back"
               description: "The last good list stays active on ns1:9353, so new domains are not served. Fix the list, or confirm the removals: `rrdns domain accept 'domains.txt'`."
               runbook: docs/domains.md#a-list-that-lost-its-domains
       - {eval_time: 110m, alertname: RrdnsSourceStale, exp_alerts: []}
@@ -188,7 +188,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: ticket, job: rrdns, instance: "ns1:9353", source: domains.txt}
             exp_annotations:
-              summary: "The list of domains domains.txt is 1h 10m 0s old"
+              summary: "The domain list domains.txt is 1h 10m 0s old"
               description: "`rrdns status` on ns1:9353 shows why it cannot be updated."
               runbook: docs/domains.md#a-source-that-fails
 
@@ -210,7 +210,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: ticket, job: rrdns, instance: "ns1:9353", source: "sqlite:///panel.db"}
             exp_annotations:
-              summary: "The list of domains sqlite:///panel.db cannot be fetched"
+              summary: "The domain list sqlite:///panel.db cannot be fetched"
               description: "The last good list stays active on ns1:9353, so new domains are not served. `rrdns status` shows the reason."
               runbook: docs/domains.md#a-source-that-fails
       - {eval_time: 70m, alertname: RrdnsSourceStale, exp_alerts: []}
@@ -219,7 +219,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: ticket, job: rrdns, instance: "ns1:9353", source: "sqlite:///panel.db"}
             exp_annotations:
-              summary: "The list of domains sqlite:///panel.db is 1h 20m 0s old"
+              summary: "The domain list sqlite:///panel.db is 1h 20m 0s old"
               description: "`rrdns status` on ns1:9353 shows why it cannot be updated."
               runbook: docs/domains.md#a-source-that-fails
 
@@ -468,7 +468,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: ticket, code: mx-foreign}
             exp_annotations:
-              summary: "3 filtered domains have the finding mx-foreign"
+              summary: "The audit reports mx-foreign for 3 domains"
               description: "Mail for these domains bypasses the filter, or does not arrive. The page /audit has a text to send to each customer."
               runbook: docs/audit.md#what-each-finding-means
       - {eval_time: 1h, alertname: RrdnsAuditOld, exp_alerts: []}
@@ -751,7 +751,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: ticket, job: rrdns, instance: "ns1:9353", node: server2, role: primary, address: 192.0.2.21, port: "25", check: transaction, warning: never_refused}
             exp_annotations:
-              summary: "server2/primary (192.0.2.21) has never refused a sample"
+              summary: "server2/primary (192.0.2.21) has never refused a test spam or virus"
               description: "The transaction check cannot tell whether this node filters mail. Its filter may be broken, or may exempt the check. If the node filters only after accepting mail, remove `samples` for it and use the agent instead."
               runbook: docs/alerts.md#alerts-about-nodes
       - {eval_time: 14m, alertname: RrdnsCheckWarning, exp_alerts: []}
@@ -760,6 +760,6 @@ tests:
         exp_alerts:
           - exp_labels: {severity: ticket, job: rrdns, instance: "ns1:9353", node: server3, role: primary, address: 192.0.2.31, port: "25", check: agent, warning: agent_unreachable}
             exp_annotations:
-              summary: "server3/primary (192.0.2.31): the agent check warns: agent_unreachable"
+              summary: "server3/primary (192.0.2.31): the agent check reports a warning: agent_unreachable"
               description: "A warning removes no node from DNS, but ns1:9353 may miss a failure while it lasts. `rrdns status` shows the details."
               runbook: docs/alerts.md#alerts-about-nodes

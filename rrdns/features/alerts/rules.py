@@ -118,7 +118,7 @@ RULES: Final = (
     Rule(
         "RrdnsSampleNeverRefused", "ticket", "15m",
         'rrdns_check_warning{warning="never_refused"} == 1',
-        _NODE + " has never refused a sample",
+        _NODE + " has never refused a test spam or virus",
         "The transaction check cannot tell whether this node filters mail. Its filter may be"
         " broken, or may exempt the check. If the node filters only after accepting mail, remove"
         " `samples` for it and use the agent instead.",
@@ -128,7 +128,7 @@ RULES: Final = (
         "RrdnsCheckWarning", "ticket", "15m",
         f'rrdns_check_warning{{warning=~"{_WARNINGS}"}} == 1'
         f" {_EXCEPT} {_FAST_CHECK_FAILED} {_NOT_DRAINED}",
-        _NODE + ": the {{ $labels.check }} check warns: {{ $labels.warning }}",
+        _NODE + ": the {{ $labels.check }} check reports a warning: {{ $labels.warning }}",
         "A warning removes no node from DNS, but {{ $labels.instance }} may miss a failure while it"
         " lasts. `rrdns status` shows the details.",
         "alerts.md#alerts-about-nodes",
@@ -214,7 +214,7 @@ RULES: Final = (
     ),
     Rule(
         "RrdnsListHeldBack", "ticket", "5m", _HELD_BACK,
-        "The list of domains {{ $labels.source }} lost many domains and is held back",
+        "The domain list {{ $labels.source }} lost many domains and is held back",
         "The last good list stays active on {{ $labels.instance }}, so new domains are not served."
         " Fix the list, or confirm the removals:"
         " `rrdns domain accept '{{ $labels.source | " + ESCAPE_QUOTES + " }}'`.",
@@ -222,7 +222,7 @@ RULES: Final = (
     ),
     Rule(
         "RrdnsSourceFailing", "ticket", "15m", _FAILING,
-        "The list of domains {{ $labels.source }} cannot be fetched",
+        "The domain list {{ $labels.source }} cannot be fetched",
         "The last good list stays active on {{ $labels.instance }}, so new domains are not served."
         " `rrdns status` shows the reason.",
         "domains.md#a-source-that-fails",
@@ -231,7 +231,7 @@ RULES: Final = (
         "RrdnsSourceStale", "ticket", "5m",
         "rrdns_source_age_seconds > 3600 and on (job, instance, source)"
         f" ({_HELD_BACK} or {_FAILING})",
-        "The list of domains {{ $labels.source }} is {{ $value | humanizeDuration }} old",
+        "The domain list {{ $labels.source }} is {{ $value | humanizeDuration }} old",
         "`rrdns status` on {{ $labels.instance }} shows why it cannot be updated.",
         "domains.md#a-source-that-fails",
         remark="Age alone raises no alert, because a source may have a long `refresh` interval.",
@@ -374,7 +374,7 @@ RULES: Final = (
     Rule(
         "RrdnsAuditFindings", "ticket", "1h",
         f'max by (code) (rrdns_audit_domains{{code=~"{_AUDITED}"}}) > 0',
-        "{{ $value }} filtered domains have the finding {{ $labels.code }}",
+        "The audit reports {{ $labels.code }} for {{ $value }} domains",
         "Mail for these domains bypasses the filter, or does not arrive. The page /audit has a"
         " text to send to each customer.",
         "audit.md#what-each-finding-means",
