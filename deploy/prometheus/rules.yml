@@ -1,17 +1,17 @@
-# Alerts for rrdns. Name this file under rule_files in prometheus.yml, and the scrape job rrdns.
-# `make docs` writes it from rrdns/features/alerts/rules.py.
+# Alerts for rrdns. List this file under rule_files in prometheus.yml; name the scrape job rrdns.
+# `make docs` generates this file from rrdns/features/alerts/rules.py.
 #
 #   promtool check rules rules.yml
 #   promtool test rules *_test.yml
 #
-# severity page: mail is or may soon be lost, somebody should look now. ticket: in working hours.
-# runbook: a page of the documentation, which stands beside this directory.
+# Severity `page`: mail is or may soon be lost; act now. `ticket`: can wait for working hours.
+# `runbook` is the path of a page in the rrdns manual.
 
 groups:
   - name: rrdns
     rules:
       - alert: RrdnsNodeDown
-        # The other checks have alerts of their own.
+        # This alert covers only the fast check; the other checks have their own alerts.
         expr: >-
           rrdns_node_healthy == 0 unless on (instance, node, role, address, port)
           rrdns_node_override == 1 unless on (instance, node, role, address, port)
@@ -40,8 +40,8 @@ groups:
         annotations:
           summary: "{{ $labels.node }}/{{ $labels.role }} ({{ $labels.address }}) refuses mail"
           description: >-
-            The node sends its SMTP greeting, but the transaction check gets an error reply. Look for a dead filter
-            or a full disk. `rrdns probe {{ $labels.node }}` shows the reply.
+            The node sends its SMTP greeting, but the transaction check gets an error reply. Look
+            for a dead filter or a full disk. `rrdns probe {{ $labels.node }}` shows the reply.
           runbook: docs/alerts.md#alerts-about-nodes
 
       - alert: RrdnsNodeStalls
@@ -58,8 +58,8 @@ groups:
             {{ $labels.node }}/{{ $labels.role }} ({{ $labels.address }}) stalls during a mail
             transaction
           description: >-
-            The node sends its SMTP greeting, but the transaction check times out. Look for a filter or virus scanner
-            that hangs. `rrdns probe {{ $labels.node }}` shows the step.
+            The node sends its SMTP greeting, but the transaction check times out. Look for a filter
+            or virus scanner that hangs. `rrdns probe {{ $labels.node }}` shows the step.
           runbook: docs/alerts.md#alerts-about-nodes
 
       - alert: RrdnsNodeNotFiltering
@@ -74,9 +74,8 @@ groups:
         annotations:
           summary: "{{ $labels.node }}/{{ $labels.role }} ({{ $labels.address }}) does not filter"
           description: >-
-            The node accepted a spam or virus sample of the transaction check that it used to
-            refuse. It is out of DNS unless its host is failing open. Look for a dead filter that
-            the mail server bypasses.
+            The node accepted a test spam or test virus that it used to refuse. It is out of DNS
+            unless its host is failing open. Look for a dead filter that the mail server bypasses.
           runbook: docs/alerts.md#alerts-about-nodes
 
       - alert: RrdnsNodeCheckFailed
@@ -108,9 +107,9 @@ groups:
             {{ $labels.node }}/{{ $labels.role }} ({{ $labels.address }}) does not filter and still
             receives mail
           description: >-
-            The node accepted a spam or virus sample of the transaction check that it used to
-            refuse, and `unfiltered: alert` keeps it in DNS. Repair its filter, or take it out with
-            `rrdns node down {{ $labels.node }}`.
+            The node accepted a test spam or test virus that it used to refuse, and `unfiltered:
+            alert` keeps it in DNS. Repair its filter, or take it out with `rrdns node down {{
+            $labels.node }}`.
           runbook: docs/alerts.md#alerts-about-nodes
 
       - alert: RrdnsNodeFlapping
@@ -132,11 +131,12 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: >-
-            {{ $labels.node }}/{{ $labels.role }} ({{ $labels.address }}) has never refused a test spam or virus
+            {{ $labels.node }}/{{ $labels.role }} ({{ $labels.address }}) has never refused a test
+            spam or virus
           description: >-
-            The transaction check cannot tell whether this node filters. Either its filter is broken
-            or exempts the check, or it filters after the queue: then remove `samples` for this node
-            and use the agent.
+            The transaction check cannot tell whether this node filters mail. Its filter may be
+            broken, or may exempt the check. If the node filters only after accepting mail, remove
+            `samples` for it and use the agent instead.
           runbook: docs/alerts.md#alerts-about-nodes
 
       - alert: RrdnsCheckWarning
@@ -174,9 +174,9 @@ groups:
         annotations:
           summary: "{{ $labels.host }} ({{ $labels.family }}) has no healthy address of its own"
           description: >-
-            The host returns its fallback's addresses or fails open, which IPv4 does even while IPv6
-            is healthy. Legitimate senders move on to the next MX, so filters should not penalize
-            them for skipping the primary until this ends.
+            The host returns its fallback's addresses, or fails open and returns unhealthy ones.
+            IPv4 fails open even while IPv6 is healthy. Until this ends, legitimate senders move on
+            to the next MX, so filters should not penalize them for skipping the primary MX.
           runbook: docs/operations.md#all-nodes-are-down
 
       - alert: RrdnsFailOpen
@@ -200,8 +200,9 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot check any node"
           description: >-
-            The cause is local to that server: its firewall, routes or limit of open files. `rrdns
-            status` there shows the error. A node that fails now stays in its DNS answers.
+            The cause is on that server: its firewall, routes or open-file limit. Run `rrdns status`
+            there to see the error. Until it is fixed, that server cannot remove a failed node from
+            DNS.
           runbook: docs/operations.md#the-checks-do-not-work
 
       - alert: RrdnsOverrideForgotten
@@ -246,7 +247,9 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "{{ $labels.instance }} is too busy to run health checks reliably"
-          description: "Health checks that ended while the process was delayed are discarded."
+          description: >-
+            The health check process is stalling, so rrdns discards results that the stalls may have
+            distorted.
           runbook: docs/operations.md#the-checks-do-not-work
 
       - alert: RrdnsReloadFailed
@@ -298,7 +301,7 @@ groups:
           runbook: docs/domains.md#a-source-that-fails
 
       - alert: RrdnsSourceStale
-        # A list with a long `refresh` may be old.
+        # Age alone raises no alert, because a source may have a long `refresh` interval.
         expr: >-
           rrdns_source_age_seconds > 3600 and on (job, instance, source) (rrdns_source_held_back ==
           1 or sum by (job, instance, source) (increase(rrdns_source_failures_total[5m])) > 0)
@@ -332,7 +335,7 @@ groups:
           runbook: docs/whole-zones.md#zones-from-a-primary
 
       - alert: RrdnsZonesLate
-        # A zone may wait an hour between retries.
+        # The delay is long because retries of a zone transfer may be an hour apart.
         expr: rrdns_whole_zones{state="late"} > 0
         for: 2h
         labels: {severity: ticket}
@@ -373,8 +376,9 @@ groups:
         annotations:
           summary: "State file {{ $labels.file }} on {{ $labels.instance }}: {{ $labels.problem }}"
           description: >-
-            unwritable: the last write failed, so a restart would lose changes. set_aside: a damaged
-            file was renamed, and its content is rebuilt. `rrdns status` gives the remedy.
+            `unwritable` means that the last write failed, so a restart would lose changes.
+            `set_aside` means that rrdns renamed a damaged file and rebuilds its content. `rrdns
+            status` gives the remedy.
           runbook: docs/state.md
 
       - alert: RrdnsCertificateExpiring
@@ -388,7 +392,7 @@ groups:
           summary: >-
             {{ $labels.node }} ({{ $labels.address }}): its certificate expires in {{ $value |
             humanizeDuration }}
-          description: "Renew it on the node."
+          description: "Renew the TLS certificate on that node."
           runbook: docs/mx-records.md#a-certificate-is-about-to-expire
 
       - alert: RrdnsRateLimiting
@@ -479,7 +483,8 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot reach etcd"
           description: >-
-            It uses only its own health checks, and does not receive overrides set on other members.
+            This server now uses only its own health checks, and does not receive overrides that are
+            set on other cluster members.
           runbook: docs/cluster.md
 
       - alert: RrdnsClusterSmall
@@ -513,8 +518,8 @@ groups:
         annotations:
           summary: "The audit reports {{ $labels.code }} for {{ $value }} domains"
           description: >-
-            Their mail does not pass the filter, or does not arrive. The page /audit has the text to
-            send to each customer.
+            Mail for these domains bypasses the filter, or does not arrive. The page /audit has a
+            text to send to each customer.
           runbook: docs/audit.md#what-each-finding-means
 
       - alert: RrdnsAuditOld
@@ -557,7 +562,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "{{ $labels.instance }} cannot use a key of a signed zone"
-          description: "Its log names the file and says what to do."
+          description: "The server's log names the key file and gives the remedy."
           runbook: docs/dnssec.md#when-something-is-wrong
 
       - alert: RrdnsCertificateInvalid
