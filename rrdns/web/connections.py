@@ -34,6 +34,8 @@ _CLOSE_SECONDS = 2.0
 _WHY_LETTERS = 200
 _PYTHON_BYTES = re.compile(r"bytearray\(b(.*)\)")
 _NOT_ASCII = re.compile(rb"[\x80-\xff]")
+# A bracketed address or a name, and an optional port (RFC 3986, section 3.2.2). It may be empty.
+_HOST = re.compile(rb"(?:\[[\w.~%!$&'()*+,;=:-]+\]|[\w.~%!$&'()*+,;=-]*)(?::[0-9]*)?")
 
 
 class Bounds(NamedTuple):
@@ -178,6 +180,9 @@ class _Client:
         size = len(head.target) + sum(len(name + b": \r\n" + value) for name, value in head.headers)
         if size > _MAX_HEAD_BYTES:
             raise h11.RemoteProtocolError(f"the headers exceed {_MAX_HEAD_BYTES >> 10} KiB")
+        # h11 refuses only a missing or repeated Host (RFC 9112, section 3.2).
+        if not _HOST.fullmatch(dict(head.headers).get(b"host", b"")):
+            raise h11.RemoteProtocolError("the Host header is not a valid host name or address")
         headers = [(name.decode(), value.decode(errors="replace")) for name, value in head.headers]
         self._has_two_lengths = {"content-length", "transfer-encoding"} <= dict(headers).keys()
         return Request(head.method.decode(), head.target.decode(), headers, self._body())

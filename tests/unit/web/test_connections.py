@@ -272,3 +272,17 @@ async def test_an_error_quotes_the_request_without_python_syntax() -> None:
 async def test_the_head_is_limited_even_if_it_arrives_at_once(size, status):
     found = await replies(REQUEST[:-2] + b"Cookie: " + b"a" * size + b"\r\n\r\n")
     assert statuses(found) == [status]
+
+
+@pytest.mark.parametrize(
+    "host", ["a b", "a/b", "user@a", "a:b", "a:1:2", "::1", "[::1", "[::1]x", "a, b", "bücher.test"]
+)
+async def test_an_invalid_host_header_is_refused(host):
+    assert statuses(await replies(f"GET / HTTP/1.1\r\nHost: {host}\r\n\r\n".encode())) == [400]
+
+
+@pytest.mark.parametrize(
+    "host", ["", "A.test.", "a_b:8053", "a:", "192.0.2.1:80", "[::1]:80", "[fe80::1%25eth0]"]
+)
+async def test_a_valid_host_header_is_accepted(host):
+    assert statuses(await replies(f"GET / HTTP/1.1\r\nHost: {host}\r\n\r\n".encode())) == [200]
