@@ -4,7 +4,8 @@ Invalid values are dropped and validation continues with the rest, so that one r
 schema errors together with the errors of `resolve`.
 """
 
-from dataclasses import dataclass
+from collections.abc import Iterable
+from dataclasses import dataclass, replace
 from types import UnionType
 from typing import Annotated, Any, Union, get_args, get_origin
 
@@ -20,6 +21,8 @@ _CONTAINERS = {"mapping": "a mapping of keys and values", "list": "a list"}
 # If one of these required keys is missing, it is set to InvalidValue, so that its sibling keys are
 # still validated.
 _FILLED = ("nameservers", "mx")
+# The search for a "did you mean" hint is slow, and a wrong file can have thousands of errors.
+_MAX_REPORTED = 100
 
 
 @dataclass(frozen=True)
@@ -42,7 +45,6 @@ def check(file: str, text: str, item: type[DomainsModel] = DomainsModel) -> Vali
     unsure: set[str] = set()
     tree = document.tree
     unsure.update(RootModel.model_fields if "" in document.unsure else document.unsure)
-    is_reported = False
     while True:
         try:
             root = schema.model_validate(tree)
@@ -51,20 +53,18 @@ def check(file: str, text: str, item: type[DomainsModel] = DomainsModel) -> Vali
             # Each round of validation drops the invalid values, so the loop ends. Only the first
             # round's errors are reported: later errors are side effects of the dropped values.
             findings = error.findings
+        if tree is document.tree:
+            problems += _problems(schema, document, findings)
+            tree = _copied(tree)
         for finding in findings:
             path = finding.path
-            if not is_reported:
-                problem = _problem(schema, document, finding)
-                if problem is not None:
-                    problems.append(problem)
             unsure.update(_unsure(path, finding.kind))
             if finding.kind != "missing":
-                tree = _without(tree, path)
+                _drop(tree, path)
             elif path[-1] in _FILLED:
-                tree = _changed(tree, path, InvalidValue())
+                _change(tree, path, InvalidValue())
             else:
-                tree = _without(tree, path[:-1])
-        is_reported = True
+                _drop(tree, path[:-1])
     problems += template_leftovers(document)
     problems += blank_switches(document)
     return ValidatedConfig(document, root, problems, frozenset(unsure))
@@ -76,12 +76,12 @@ def _unsure(path: Path, kind: str) -> set[str]:
     return {str(path[0])}
 
 
-def _without(tree: Any, path: Path) -> Any:
-    """Return the tree without the value at `path`; for a list item, without the whole list."""
+def _drop(tree: Any, path: Path) -> None:
+    """Remove the value at `path`; for a list item, remove the whole list."""
     path = _written(tree, path)
     while path and isinstance(path[-1], int):
         path = path[:-1]
-    return _changed(tree, path, None)
+    _change(tree, path, None)
 
 
 def _written(tree: Any, path: Path) -> Path:
@@ -99,29 +99,44 @@ def _written(tree: Any, path: Path) -> Path:
     return path
 
 
-def _changed(tree: Any, path: Path, filler: Any) -> Any:
-    """Return the tree with the value at `path` replaced by `filler`, or removed if that is None."""
-    step, rest = path[0], path[1:]
-    if isinstance(step, int):
-        if not isinstance(tree, list):
-            return _changed(tree, rest, filler)
-        return [_changed(item, rest, filler) if n == step else item for n, item in enumerate(tree)]
-    if not isinstance(tree, dict) or (rest and step not in tree):
-        return tree  # a parent of this value was already dropped as invalid
-    changed = dict(tree)
-    if rest:
-        changed[step] = _changed(tree[step], rest, filler)
-    elif filler is None:
-        changed.pop(step, None)
+def _change(tree: Any, path: Path, filler: Any) -> None:
+    """Replace the value at `path` by `filler`, or remove it if that is None."""
+    for step in path[:-1]:
+        if isinstance(step, str):
+            tree = tree.get(step) if isinstance(tree, dict) else None
+        elif isinstance(tree, list):
+            tree = tree[step]
+    if not isinstance(tree, dict):
+        return  # a parent of this value was already dropped as invalid
+    if filler is None:
+        tree.pop(path[-1], None)
     else:
-        changed[step] = filler
-    return changed
+        tree[path[-1]] = filler
 
 
-def _problem(schema: type[RootModel], document: Document, finding: Finding) -> Problem | None:
+def _copied(tree: Any) -> Any:
+    """Return a copy that is safe to change: unlike with `deepcopy`, YAML aliases share nothing."""
+    if isinstance(tree, dict):
+        return {key: _copied(value) for key, value in tree.items()}
+    return [_copied(item) for item in tree] if isinstance(tree, list) else tree
+
+
+def _problems(
+    schema: type[RootModel], document: Document, findings: Iterable[Finding]
+) -> list[Problem]:
+    """Return the problems for the first findings, plus the total if there are more."""
+    # The error of an InvalidValue was reported when the YAML was parsed.
+    new = [finding for finding in findings if not isinstance(finding.value, InvalidValue)]
+    problems = [_problem(schema, document, finding) for finding in new[:_MAX_REPORTED]]
+    if len(new) > _MAX_REPORTED:
+        last = max(problems, key=lambda problem: (problem.line, problem.column))
+        message = f"{len(new)} invalid settings in total; only {_MAX_REPORTED} are shown"
+        problems.append(replace(last, path="", message=message))
+    return problems
+
+
+def _problem(schema: type[RootModel], document: Document, finding: Finding) -> Problem:
     path = finding.path
-    if isinstance(finding.value, InvalidValue):
-        return None
     if finding.kind == "unknown":
         line, column = document.locate_key(path)
         shown = path_text((*document.locate(path[:-1])[2], path[-1]))

@@ -108,3 +108,18 @@ def test_json_may_escape_a_character_as_a_surrogate_pair() -> None:
     checked = check("rrdns.json", r'{"server": {"identity": "\ud83d\udce7 \\ud83d\\udce7"}}')
     assert checked.problems == []
     assert checked.root.server.identity == "\N{E-MAIL SYMBOL} \\ud83d\\udce7"
+
+
+def test_only_100_errors_are_reported_but_all_invalid_values_are_dropped() -> None:
+    text = "".join(f"key{number}: 1\n" for number in range(300)) + "limits: {udp_payload: 1400}\n"
+    checked = check("rrdns.yaml", text)
+    assert [problem.line for problem in checked.problems] == [*range(1, 101), 100]
+    assert checked.problems[-1].message == "300 invalid settings in total; only 100 are shown"
+    assert checked.root.limits.udp_payload == 1400
+    assert len(checked.document.tree) == 301
+
+
+def test_a_value_is_dropped_only_where_its_alias_is_invalid() -> None:
+    checked = check("rrdns.yaml", "limits: &both {udp_payload: 1400}\nserver: *both\n")
+    assert [problem.path for problem in checked.problems] == ["server.udp_payload"]
+    assert checked.root.limits.udp_payload == 1400
