@@ -10,7 +10,8 @@ import re
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
-from itertools import islice
+from itertools import compress, count, islice
+from operator import not_
 from typing import Any
 
 from rrdns.config.document import Tree
@@ -68,6 +69,10 @@ _PLAIN_LINES = re.compile(
 # Some programs write CR CR LF. A lone CR ends a line too; otherwise a comment in such a file would
 # hide everything after it.
 _LINE_END = re.compile(rb"\r*\n|\r")
+# Matches a line that `_domain` is sure to reject: it has two words, starts with a quote, or has
+# punctuation before any comment. These are the lines of tables, logs and binary files.
+_OBVIOUSLY_BAD = re.compile(rb"[ \t]*+(?:[\w.-]++[ \t]++\w|[\"'])|[^#,;|@:/=\\]*+[^#]")
+_UNDIAGNOSED = "this line is not a domain name"
 _NAMES = re.compile(rb"[^\0]+\0")
 _ESCAPED = {ord(character): f"\\{ord(character):03}" for character in "\n\r#"}
 _LENGTH_BYTE = [bytes([n]) for n in range(MAX_LABEL_BYTES + 1)]
@@ -83,8 +88,11 @@ class DomainList:
 
 
 def parse_domain_file(data: bytes) -> Iterator[DomainList]:
-    """Parse a domain file piece by piece; lines end in LF, CRLF or CR and count from 1."""
-    line = 1
+    """Parse a domain file piece by piece; lines end in LF, CRLF or CR and count from 1.
+
+    Every bad line is returned, but only the first MAX_TOLD are sure to have a specific message.
+    """
+    line, bad_lines = 1, 0
     for piece in _pieces(data, len(_BOM) if data.startswith(_BOM) else 0, _PIECE_BYTES):
         names = _plain_names(piece)
         if names is not None:
@@ -97,10 +105,34 @@ def parse_domain_file(data: bytes) -> Iterator[DomainList]:
                 yield DomainList(names, range(line, line + len(names)), ())
                 line += len(names)
                 continue
-            lines = _LINE_END.split(smaller)
-            stripped = map(_stripped, lines)
-            yield _parse((pair for pair in enumerate(stripped, line) if pair[1]), _of_line)
+            lines = _split_lines(smaller)
+            if bad_lines < MAX_TOLD:
+                parsed = _parse_lines(enumerate(lines, line))
+            else:
+                parsed = _parse_mostly_bad(lines, line)
+            yield parsed
+            bad_lines += len(parsed.errors)
             line += len(lines) - 1
+
+
+def _split_lines(piece: bytes) -> list[bytes]:
+    if b"\r\r" in piece:
+        return _LINE_END.split(piece)
+    # This gives the same result as the pattern, many times faster.
+    return piece.replace(b"\r\n", b"\n").replace(b"\r", b"\n").split(b"\n")
+
+
+def _parse_lines(numbered: Iterable[tuple[int, bytes]]) -> DomainList:
+    stripped = ((number, _stripped(line)) for number, line in numbered)
+    return _parse((pair for pair in stripped if pair[1]), _of_line)
+
+
+def _parse_mostly_bad(lines: list[bytes], first: int) -> DomainList:
+    """Parse lines without diagnosing the obviously bad ones; `first` is the first line's number."""
+    is_bad = list(map(_OBVIOUSLY_BAD.match, lines))
+    rest = _parse_lines(compress(enumerate(lines, first), map(not_, is_bad)))
+    errors = [(number, _UNDIAGNOSED) for number in compress(count(first), is_bad)]
+    return DomainList(rest.names, rest.lines, sorted([*errors, *rest.errors]))
 
 
 def _stripped(line: bytes) -> bytes:
@@ -185,8 +217,8 @@ def _pieces(data: bytes, start: int, max_bytes: int) -> Iterator[bytes]:
             yield data[start : end or len(data)]
         else:
             yield data[start:until] + b"\n"
-            ends = (data.find(mark, until - 1) + 1 for mark in (b"\n", b"\r"))
-            end = min(filter(None, ends), default=len(data))
+            end = data.find(b"\n", until - 1) + 1 or len(data)
+            end = data.find(b"\r", until - 1, end) + 1 or end
         start = end or len(data)
 
 

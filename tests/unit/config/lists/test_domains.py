@@ -318,3 +318,26 @@ def test_a_line_of_any_length_is_one_fault() -> None:
     assert len(_parsed(b"a.test\n" + b"x" * 100_000).errors) == 1
     ((_, message),) = _parsed(b"a.test\n'b.test'x'\n").errors
     assert "is in quotes" in message
+
+
+def outcome(data: bytes) -> tuple[list[tuple[int, Name]], list[int]]:
+    """Return the numbered names of a file, and the numbers of its bad lines."""
+    pieces = list(domains.parse_domain_file(data))
+    names = [pair for piece in pieces for pair in zip(piece.lines, piece.names, strict=True)]
+    return names, [line for piece in pieces for line, _ in piece.errors]
+
+
+def test_only_the_first_bad_lines_are_diagnosed(monkeypatch: pytest.MonkeyPatch) -> None:
+    diagnosed, diagnose = [], domains._of_line
+    monkeypatch.setattr(domains, "_of_line", lambda line: diagnosed.append(line) or diagnose(line))
+    names, bad = outcome(b"shop.test,Shop\n" * 5000 + b"good.test # a, b\nlabel\n")
+    assert names == [(5001, from_text("good.test."))]
+    assert bad == [*range(1, 5001), 5002]
+    assert 100 <= len(diagnosed) < 200
+
+
+@given(st.lists(st.sampled_from(["a.test", "b", "ü", "#N/A", *" \t\n\r#,;|@:/=\\\"'.-\0"])))
+def test_lines_are_read_alike_after_many_bad_lines(parts: list[str]) -> None:
+    data = "".join(parts).encode()
+    names, bad = outcome((b"#" * 15 + b"\n") * 256 + data)
+    assert outcome(b"shop.test,Shops\n" * 256 + data) == (names, [*range(1, 257), *bad])
