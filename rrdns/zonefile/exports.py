@@ -60,6 +60,9 @@ def meant_owner(text: str) -> str:
 
 def in_comments(text: str, apex: Name) -> Iterator[tuple[int, Name, str]]:
     """Yield the line number, owner and type of each ALIAS or URL record inside a comment."""
+    # A substring search is many times faster than the pattern, and few files have either word.
+    if "ALIAS" not in text and "URL" not in text:
+        return
     line, counted_to = 1, 0
     for found in _IN_COMMENT.finditer(text):
         line += text.count("\n", counted_to, found.start())

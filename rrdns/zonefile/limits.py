@@ -6,7 +6,7 @@ everything that `$INCLUDE` and `$GENERATE` add.
 """
 
 import re
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
 from itertools import islice
@@ -30,6 +30,9 @@ MAX_BAD_LINES: Final = 10_000
 _EXPANDING = re.compile(r"\$(?:INCLUDE|GENERATE)", re.IGNORECASE)
 # The start of a line with an owner name and a second word.
 _OWNER_LINE = re.compile(r"\n[\w@*]\S*[ \t]")
+# An indented line that ends with a closing parenthesis, and so ends a record.
+_CLOSING_LINE = re.compile(r"\n[ \t][^\n;#)]*+\)[ \t\r]*+(?=\n)")
+_GENERATE_LINE = re.compile(r"\n\$GENERATE[ \t]", re.IGNORECASE)
 # The start of a line that is neither empty nor a comment. Outside parentheses each such line is a
 # separate entry, so counting matches is a cheap way to count entries.
 _ENTRY_LINE = re.compile(r"\n[ \t]*+[^\s;]")
@@ -76,7 +79,7 @@ def exceeded_limit(text: str, file: str, included: IncludedFiles | None) -> Prob
 
     If `included` is None, `$INCLUDE` and `$GENERATE` are not expanded.
     """
-    is_short = len(text) <= MAX_RECORDS
+    is_short = len(text) <= MAX_CHARACTERS and _count_lines(text) < MAX_RECORDS
     if is_short and not _EXPANDING.search(text):
         return None
     try:
@@ -92,16 +95,29 @@ class _LimitError(Exception):
         self.problem = Problem(file, line, 1, "", message)
 
 
+def _count_lines(text: str) -> int:
+    return text.count("\n") or text.count("\r")
+
+
+def _limit_matches(matches: Iterator[re.Match[str]], limit: int, file: str, amount: str) -> None:
+    """Raise _LimitError, with the line of the first surplus match, if there are over `limit`."""
+    if surplus := next(islice(matches, limit, None), None):
+        raise _LimitError(file, surplus.string.count("\n", 0, surplus.end()) + 1, amount)
+
+
 def _outline(text: str, file: str) -> tuple[int, list[tuple[int, str]]]:
     """Return a file's number of records, and the line and text of each $INCLUDE and $GENERATE.
 
     Raises _LimitError if this file alone has too many records.
     """
     too_many = f"{MAX_RECORDS:,} records"
-    # Splitting a text into entries is slow, so first count the lines with an owner name, which most
-    # records have.
-    if surplus := next(islice(_OWNER_LINE.finditer(text), MAX_RECORDS, None), None):
-        raise _LimitError(file, text.count("\n", 0, surplus.end()) + 1, too_many)
+    # Splitting a text into entries is slow, so first count the kinds of lines that each stand for
+    # at least one record.
+    _limit_matches(_OWNER_LINE.finditer(text), MAX_RECORDS, file, too_many)
+    if text.count(")") > MAX_RECORDS:
+        _limit_matches(_CLOSING_LINE.finditer(text), MAX_RECORDS, file, too_many)
+    generated = f"{MAX_GENERATED:,} records from $GENERATE"
+    _limit_matches(_GENERATE_LINE.finditer(text), MAX_GENERATED, file, generated)
     # The text after the last parenthesis and the last directive has one record on each line.
     end = text.find("\n", max(text.rfind(")"), text.rfind("$"), 0))
     end = len(text) if end < 0 else end
@@ -136,7 +152,7 @@ class _Totals:
     def add_file(self, text: str, open_files: Sequence[str]) -> None:
         file = open_files[-1]
         self.characters += len(text)
-        self.lines += text.count("\n") or text.count("\r")
+        self.lines += _count_lines(text)
         self._check(file, 1)
         if text not in self._outlines:
             self._outlines[text] = _outline(text, file)

@@ -4,7 +4,7 @@ Line ends may be LF, CRLF, CR, or a damaged mixture of them.
 """
 
 import re
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from typing import Final, NamedTuple
 
 from rrdns.model.texts import in_utf_8
@@ -88,7 +88,11 @@ def other_format(data: bytes) -> str | None:
 def entries(text: str) -> Iterator[Entry]:
     """Yield the entries of a zone file, without empty lines and comments."""
     start, depth, gathered = 0, 0, ""
-    for number, with_ends in enumerate(_lines(text), 1):
+
+    def is_too_long() -> bool:
+        return depth > 0 and len(gathered) > MAX_ENTRY_CHARACTERS
+
+    for number, with_ends in _numbered_lines(text, is_too_long):
         line = with_ends.strip("\r")
         if len(line) > MAX_ENTRY_CHARACTERS:
             if depth:
@@ -122,15 +126,21 @@ def entries(text: str) -> Iterator[Entry]:
         yield Entry(start, gathered, "a ( is not closed")
 
 
-def _lines(text: str) -> Iterator[str]:
-    """Yield the lines of a text lazily, because a list of them would use far more memory."""
+def _numbered_lines(text: str, is_too_long: Callable[[], bool]) -> Iterator[tuple[int, str]]:
+    """Yield the lines of a text lazily, because a list of them would use far more memory.
+
+    While the current record `is_too_long`, chunks that cannot contain its end are skipped.
+    """
     # Some DOS editors write a Ctrl-Z at the end of the file.
     text = text.removesuffix("\x1a")
-    line_end, start = "\n" if "\n" in text else "\r", 0
-    while (end := text.find(line_end, start + _SPLIT_CHARACTERS)) >= 0:
-        yield from text[start:end].split(line_end)
-        start = end + 1
-    yield from text[start:].split(line_end)
+    line_end, start, number = "\n" if "\n" in text else "\r", 0, 1
+    while start < len(text):
+        end = text.find(line_end, start + _SPLIT_CHARACTERS)
+        chunk = text[start : len(text) if end < 0 else end]
+        if not is_too_long() or len(chunk) > MAX_ENTRY_CHARACTERS or "(" in chunk or ")" in chunk:
+            yield from enumerate(chunk.split(line_end), number)
+        start += len(chunk) + 1
+        number += chunk.count(line_end) + 1
 
 
 def _ungrouped(line: str, depth: int) -> tuple[str, int, str | None]:
@@ -162,7 +172,8 @@ def _ungrouped(line: str, depth: int) -> tuple[str, int, str | None]:
 
 def without_other_comment(text: str) -> str | None:
     """Strip a `#`, `//`, `--` or `/*` comment from an entry; return None if it has none."""
-    found = _OTHER_COMMENT.search(text)
+    has_marker = any(marker in text for marker in OTHER_COMMENTS)
+    found = _OTHER_COMMENT.search(text) if has_marker else None
     return None if found is None else text[: found.start()]
 
 

@@ -8,11 +8,12 @@ import re
 
 from rrdns.model import names
 from rrdns.model.names import Name
-from rrdns.model.rrtypes import AAAA, META_TYPES, A, type_text
+from rrdns.model.rrtypes import AAAA, META_TYPES, TXT, A, type_text
 from rrdns.zonefile.common_rdata import plain_rdata
 from rrdns.zonefile.rare_rdata import LOOSE, rare_rdata
 
 _MAX_BYTES = 0xFFFF
+_TOO_LONG = f"the record's data is longer than the limit of {_MAX_BYTES} bytes"
 _ADDRESSES = {A: "IPv4", AAAA: "IPv6"}
 _DOTS = re.compile("(?<!\\\\)[.\u3002\uff0e\uff61]")
 
@@ -52,6 +53,9 @@ def read_rdata(rrtype: int, text: str, origin: Name) -> bytes:
     if plain is not None:
         return plain
     if not text.startswith("\\#"):
+        # dnspython would need a large part of a second to parse an oversized record.
+        if rrtype == TXT and len(text) > _MAX_BYTES and _min_txt_bytes(text) > _MAX_BYTES:
+            raise ValueError(_TOO_LONG)
         plain = rare_rdata(rrtype, text.split(), lambda name: name_from_text(name, origin))
         if plain is not None:
             return plain
@@ -64,8 +68,16 @@ def read_rdata(rrtype: int, text: str, origin: Name) -> bytes:
             raise ValueError(f"this is not an {_ADDRESSES[rrtype]} address") from None
         raise
     if len(found) > _MAX_BYTES:
-        raise ValueError(f"the record's data is longer than the limit of {_MAX_BYTES} bytes")
+        raise ValueError(_TOO_LONG)
     return found
+
+
+def _min_txt_bytes(text: str) -> int:
+    r"""Return a lower bound for the size of a TXT record's RDATA, without parsing it.
+
+    Each pair of quotes becomes one length byte, and an escape such as ``\065`` becomes one byte.
+    """
+    return len("".join(text.split())) - text.count('"') // 2 - 3 * text.count("\\")
 
 
 def rdata_text(rrtype: int, rdata: bytes) -> str:

@@ -203,7 +203,7 @@ class _Reader:
                     continue
                 self._bad_lines += 1
                 # Quote the entry, because dnspython's exceptions rarely say where the error is.
-                shown = " ".join(entry.text.split())
+                shown = " ".join(entry.text.split(None, _MAX_SHOWN)[:_MAX_SHOWN])
                 shown = shown if len(shown) <= _MAX_SHOWN else f"{shown[:_MAX_SHOWN]}..."
                 self._problem(f"{in_words(error)}: {shown}")
                 if isinstance(error, NamelessError):

@@ -90,7 +90,7 @@ class DomainList:
 def parse_domain_file(data: bytes) -> Iterator[DomainList]:
     """Parse a domain file piece by piece; lines end in LF, CRLF or CR and count from 1.
 
-    Every bad line is returned, but only the first MAX_TOLD are sure to have a specific message.
+    Every bad line is returned, but only the first MAX_REPORTED are sure to have a specific message.
     """
     line, bad_lines = 1, 0
     for piece in _pieces(data, len(_BOM) if data.startswith(_BOM) else 0, _PIECE_BYTES):
@@ -106,7 +106,7 @@ def parse_domain_file(data: bytes) -> Iterator[DomainList]:
                 line += len(names)
                 continue
             lines = _split_lines(smaller)
-            if bad_lines < MAX_TOLD:
+            if bad_lines < MAX_REPORTED:
                 parsed = _parse_lines(enumerate(lines, line))
             else:
                 parsed = _parse_mostly_bad(lines, line)

@@ -3,7 +3,7 @@
 import pytest
 
 from rrdns.model.names import from_text, to_text
-from rrdns.zonefile import limits, reader
+from rrdns.zonefile import any_rdata, exports, limits, lines, reader
 from rrdns.zonefile.lines import entries
 from rrdns.zonefile.reader import read_zone, seconds
 
@@ -182,3 +182,64 @@ def test_only_the_start_of_an_oversized_file_is_read(monkeypatch):
     split = record_splitting(monkeypatch, reader)
     assert read("; comment\n" * 5_000_000).apex == from_text("shop.test.")
     assert max(map(len, split)) < 2 << 20
+
+
+def test_a_file_with_few_lines_is_not_split_to_count_its_records(monkeypatch):
+    split = record_splitting(monkeypatch, limits)
+    assert errors(read("a TXT (text) ; " + "x" * 200_000 + ("\n;" + "x" * 200_000) * 5)) == []
+    assert split == []
+
+
+def test_records_in_parentheses_are_counted_without_splitting_entries(monkeypatch):
+    monkeypatch.setattr(limits, "MAX_RECORDS", 3)
+    split = record_splitting(monkeypatch, limits)
+    assert errors(read(" TXT ( a\r\n b )\r\n" * 4)) == [
+        "shop.zone:11:1: the zone exceeds the limit of 3 records"
+    ]
+    assert split == []
+
+
+def test_parentheses_in_comments_and_strings_are_not_counted_as_records(monkeypatch):
+    monkeypatch.setattr(limits, "MAX_RECORDS", 3)
+    assert errors(read("a TXT (\n" + ' "(a)"\n b ; (comment)\n' * 4 + " )\n")) == []
+
+
+def test_generate_directives_are_counted_without_splitting_entries(monkeypatch):
+    monkeypatch.setattr(limits, "MAX_GENERATED", 3)
+    directive = "$GENERATE 0-0 host$ A 192.0.2.1\n"
+    assert errors(read(directive * 3)) == []
+    split = record_splitting(monkeypatch, limits)
+    assert errors(read(directive * 4)) == [
+        "shop.zone:7:1: the zone exceeds the limit of 3 records from $GENERATE"
+    ]
+    assert split == []
+
+
+@pytest.mark.parametrize("end", [")", "( ) )", "x" * 300_001], ids=["simple", "nested", "long"])
+def test_line_numbers_hold_after_a_record_of_very_many_lines(end):
+    word = "x" * 99 + "\n"
+    found = entries("a TXT (\n" + word * 10_000 + f"{end}\nwww A 192.0.2.1\n")
+    assert [(each.line, each.problem) for each in found] == [(1, lines.TOO_LONG), (10_003, None)]
+
+
+def test_the_rest_of_a_long_record_is_not_split_into_lines():
+    text = "word\n" * 100_000 + ")"
+    found = list(lines._numbered_lines(text, lambda: True))
+    assert found[-1] == (100_001, ")")
+    assert len(found) < 20_000
+
+
+def test_an_oversized_txt_record_is_refused_unparsed(monkeypatch):
+    monkeypatch.delattr(any_rdata, "read_any")
+    (error,) = errors(read("a TXT " + '"a" ' * 32_768))
+    assert "longer than the limit of 65535 bytes" in error
+
+
+def test_a_txt_record_of_the_maximum_size_may_have_many_strings():
+    zone = read("a TXT " + '"abcd" ' * 13_107)
+    assert len(zone.rrsets[1].rrset.rdatas[0]) == 65_535
+
+
+def test_comments_are_searched_only_if_the_file_mentions_alias_or_url(monkeypatch):
+    monkeypatch.delattr(exports, "_IN_COMMENT")
+    assert errors(read("; a comment\n")) == []
