@@ -88,9 +88,11 @@ def other_format(data: bytes) -> str | None:
 def entries(text: str) -> Iterator[Entry]:
     """Yield the entries of a zone file, without empty lines and comments."""
     start, depth, gathered = 0, 0, ""
+    problem: str | None = None
 
     def is_too_long() -> bool:
-        return depth > 0 and len(gathered) > MAX_ENTRY_CHARACTERS
+        # Do not use `gathered` here: CPython appends in place only to a purely local string.
+        return depth > 0 and problem == TOO_LONG
 
     for number, with_ends in _numbered_lines(text, is_too_long):
         line = with_ends.strip("\r")

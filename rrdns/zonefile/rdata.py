@@ -77,7 +77,8 @@ def _min_txt_bytes(text: str) -> int:
 
     Each pair of quotes becomes one length byte, and an escape such as ``\065`` becomes one byte.
     """
-    return len("".join(text.split())) - text.count('"') // 2 - 3 * text.count("\\")
+    blanks = sum(map(text.count, " \t\n"))
+    return len(text) - blanks - text.count('"') // 2 - 3 * text.count("\\")
 
 
 def rdata_text(rrtype: int, rdata: bytes) -> str:

@@ -2,6 +2,7 @@
 
 import pytest
 
+from rrdns.config import validation
 from rrdns.config.validation import check
 
 ZONE = "  z: {nameservers: {ns.test.: []}}\n"
@@ -123,3 +124,15 @@ def test_a_value_is_dropped_only_where_its_alias_is_invalid() -> None:
     checked = check("rrdns.yaml", "limits: &both {udp_payload: 1400}\nserver: *both\n")
     assert [problem.path for problem in checked.problems] == ["server.udp_payload"]
     assert checked.root.limits.udp_payload == 1400
+
+
+def test_an_error_inside_a_dropped_list_is_reported_too() -> None:
+    checked = check("rrdns.yaml", "domains: [3, {x: 1}]\n")
+    assert [problem.path for problem in checked.problems] == ["domains[0]", "domains[1].x"]
+    assert not checked.root.domains
+
+
+def test_a_single_mapping_counts_as_the_first_item_of_a_list() -> None:
+    tree = {"items": {"good": 1, "bad": 2}}
+    validation._drop(tree, ("items", 0, "bad"))
+    assert tree == {"items": {"good": 1}}

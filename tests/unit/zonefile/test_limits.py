@@ -243,3 +243,8 @@ def test_a_txt_record_of_the_maximum_size_may_have_many_strings():
 def test_comments_are_searched_only_if_the_file_mentions_alias_or_url(monkeypatch):
     monkeypatch.delattr(exports, "_IN_COMMENT")
     assert errors(read("; a comment\n")) == []
+
+
+def test_the_exact_size_of_unquoted_txt_strings_is_known_after_parsing():
+    (error,) = errors(read("a TXT " + ("x" * 255 + " ") * 256))
+    assert "longer than the limit of 65535 bytes" in error

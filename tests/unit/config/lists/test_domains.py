@@ -341,3 +341,12 @@ def test_lines_are_read_alike_after_many_bad_lines(parts: list[str]) -> None:
     data = "".join(parts).encode()
     names, bad = outcome((b"#" * 15 + b"\n") * 256 + data)
     assert outcome(b"shop.test,Shops\n" * 256 + data) == (names, [*range(1, 257), *bad])
+
+
+def test_a_line_that_is_not_utf_8_is_skipped_after_many_bad_lines() -> None:
+    names, bad = outcome(b"a,b\n" * 1024 + b"b\xfccher.test\ngood.test\n")
+    assert (names, bad[-1]) == ([(1026, from_text("good.test."))], 1025)
+
+
+def test_an_inline_name_that_is_not_text_is_an_error() -> None:
+    assert [index for index, _ in domains.parse_names([[]]).errors] == [0]
