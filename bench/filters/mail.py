@@ -10,6 +10,7 @@ from dataclasses import dataclass
 from email.message import EmailMessage
 from email.parser import BytesHeaderParser
 from email.utils import formatdate
+from functools import cache
 from pathlib import Path
 
 from bench.filters.programs import CUSTOMER_DOMAIN, SPAM_PHRASE, VIRUS_PATTERN
@@ -118,17 +119,21 @@ def _submit(address: str, message: EmailMessage, timeout_seconds: float) -> None
 
 def _arrival(inbox: Path, message: EmailMessage, deadline: float) -> dict[str, str] | None:
     """Wait for a message in the mailbox, and return its headers."""
-    identifier = message["Message-ID"].encode()
+    identifier = str(message["Message-ID"])
     while True:
         for path in inbox.glob("*"):
-            if identifier in (content := path.read_bytes()):
-                headers = dict(BytesHeaderParser().parsebytes(content))
-                # A bounce quotes the identifier too.
-                if headers["Delivered-To"] == RECIPIENT:
-                    return headers
+            headers = _headers(path)
+            if headers.get("Message-ID") == identifier:
+                return headers
         if time.monotonic() > deadline:
             return None
         time.sleep(1.0)
+
+
+@cache
+def _headers(path: Path) -> dict[str, str]:
+    """Cached, because many threads poll the mailbox, and a file in a maildir never changes."""
+    return dict(BytesHeaderParser().parsebytes(path.read_bytes()))
 
 
 def _is_marked(headers: dict[str, str]) -> bool:

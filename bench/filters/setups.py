@@ -49,6 +49,8 @@ def _postfix(event: Callable[[Node], object] | None = None, **settings: str) -> 
 
 
 def _resolver(fault: Fault, **settings: str) -> Build:
+    # Postfix's default. The other nodes skip this lookup, which would keep the resolvers busy.
+    settings["smtpd_peername_lookup"] = "yes"
     return _postfix(lambda node: node.resolver.fail(fault), **settings)
 
 

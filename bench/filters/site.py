@@ -203,7 +203,6 @@ class Site:
             "relayhost": f"[{CUSTOMER_SERVER}]",
             "smtp_bind_address": address,
             "smtp_send_xforward_command": "yes",
-            "smtpd_peername_lookup": "yes",
             "smtpd_sender_restrictions": "reject_unknown_sender_domain",
             "notify_classes": "",
         }
