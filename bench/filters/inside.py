@@ -26,6 +26,8 @@ from tools.fences import ROOT
 
 _POLL_SECONDS = 1.0
 _QUERY_SECONDS = 10.0
+# Many nodes share one rspamd, which delays their greetings while it scans a burst of mail.
+_STAGGER_SECONDS = 0.2
 _START_SECONDS = 120.0
 # Generous, because the filters load their rules during the first messages.
 _FIRST_MAIL_SECONDS = 120.0
@@ -55,10 +57,11 @@ def measure(directory: Path, plan: Plan) -> dict[str, Result]:
     with ThreadPoolExecutor(len(nodes) + 1) as pool:
 
         def send_mail(patience_seconds: float) -> dict[str, Future[Outcome]]:
-            return {
-                name: pool.submit(send_through, node, site.inbox, patience_seconds)
-                for name, node in nodes.items()
-            }
+            sending = {}
+            for name, node in nodes.items():
+                sending[name] = pool.submit(send_through, node, site.inbox, patience_seconds)
+                time.sleep(_STAGGER_SECONDS)
+            return sending
 
         before = {name: sent.result() for name, sent in send_mail(_FIRST_MAIL_SECONDS).items()}
         servers = _start_servers(directory, Zone(nodes, healthy, plan.transaction_seconds))

@@ -20,7 +20,7 @@ class Plan:
     mail_seconds: float = 60.0
     watch_seconds: float = 120.0
     stable_seconds: float = 10.0
-    max_lag_seconds: float = 5.0
+    max_lag_seconds: float = 9.0  # just below rrdns's banner_timeout
     transaction_seconds: float | None = None
     log_directory: str | None = None
 
