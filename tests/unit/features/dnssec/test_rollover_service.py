@@ -56,7 +56,7 @@ async def world(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> AsyncIterato
         monkeypatch.setattr(signing, "_RETRY_SECONDS", 0.01)
         monkeypatch.setattr(parents, "_FAST_POLL_SECONDS", 0.01)
         monkeypatch.setattr(parents, "_COUNT_SECONDS", 0.01)
-        monkeypatch.setattr(parents, "Asker", Parent)
+        monkeypatch.setattr(parents, "DnsClient", Parent)
         Parent.ds = None
         yield made
 
