@@ -55,7 +55,7 @@ tests:
           - exp_labels: {severity: page, job: rrdns, instance: "ns1:9353", host: mx1.example.com., family: ipv4}
             exp_annotations:
               summary: "mx1.example.com. (ipv4) has no healthy address of its own"
-              description: "The host returns its fallback's addresses, or fails open and returns unhealthy ones. IPv4 fails open even while IPv6 is healthy. Until this ends, legitimate senders move on to the next MX, so filters should not penalize them for skipping the primary MX."
+              description: "This MX host now resolves to the addresses of its fallback host, or to unhealthy addresses (it fails open). Healthy IPv6 addresses do not prevent this for IPv4. Until the host recovers, legitimate senders may move on to the next MX. Suspend any filter rules that penalize senders for skipping the primary MX."
               runbook: docs/operations.md#all-nodes-are-down
       - {eval_time: 3m, alertname: RrdnsFailOpen, exp_alerts: []}
       - eval_time: 5m
@@ -64,7 +64,7 @@ tests:
           - exp_labels: {severity: page, job: rrdns, instance: "ns1:9353", host: mx1.example.com., family: ipv4}
             exp_annotations:
               summary: "mx1.example.com. (ipv4) is failing open"
-              description: "Too few addresses are healthy, so the host returns addresses that fail their checks. While another host is healthy it returns only a few addresses, so that senders move on to that MX. Drained addresses are returned only if nothing else is left. IPv4 fails open even while IPv6 is healthy. Either the nodes are down or ns1:9353 cannot reach them: `rrdns status` shows the reason for each."
+              description: "Too few addresses are healthy, so rrdns returns addresses that fail their checks. If another MX host is healthy, rrdns returns only a few failed addresses, so that senders soon try that host. Drained addresses are returned only if nothing else is left. Healthy IPv6 addresses do not prevent this for IPv4. Either the nodes are down or ns1:9353 cannot reach them: `rrdns status` shows the reason for each."
               runbook: docs/operations.md#all-nodes-are-down
 
   - name: a server that cannot check
@@ -102,7 +102,7 @@ tests:
           - exp_labels: {severity: page, job: rrdns, instance: "ns1:9353", node: server1, role: primary, address: 192.0.2.11, port: "25"}
             exp_annotations:
               summary: "192.0.2.11 has not been checked for 4m 0s"
-              description: "The health check results on ns1:9353 are stale. A result that is older than all its timeouts counts as unknown, and unknown counts as healthy."
+              description: "The health check results on ns1:9353 are stale. rrdns treats an address without a recent result as healthy, so a failed node may stay in DNS."
               runbook: docs/operations.md#the-checks-do-not-work
 
   - name: trouble of this machine's own
@@ -122,7 +122,7 @@ tests:
           - exp_labels: {severity: ticket, instance: "ns1:9353"}
             exp_annotations:
               summary: "ns1:9353 cannot send some of its checks"
-              description: "The error is local: no route, no file descriptors, or an outbound firewall rule. It removes no node from DNS, but failures of the affected nodes go unnoticed."
+              description: "Check that server's routes, open-file limit and outbound firewall rules. No node is removed from DNS because of this error, but the server cannot detect a failure of the affected nodes."
               runbook: docs/operations.md#the-checks-do-not-work
       - {eval_time: 2m, alertname: RrdnsChecksVoid, exp_alerts: []}
       - eval_time: 15m
@@ -147,7 +147,7 @@ tests:
           - exp_labels: {severity: ticket, job: rrdns, instance: "ns1:9353"}
             exp_annotations:
               summary: "The configuration on ns1:9353 was refused, or only partly applied"
-              description: "The previous configuration stays active; if the only errors are bad lines in domain files, those lines are skipped. `rrdns check-config` lists all errors with their positions."
+              description: "If the only errors are bad lines in domain files, rrdns skipped those lines and applied the rest. Otherwise the previous configuration stays active. `rrdns check-config` lists all errors with their positions."
               runbook: docs/operations.md#a-reload-is-refused
 
   - name: domains that vanish, and a list that was kept from it
@@ -242,7 +242,7 @@ tests:
           - exp_labels: {severity: page, job: rrdns, instance: "ns1:9353", source: "192.0.2.53:53", state: expired}
             exp_annotations:
               summary: "3 zones from 192.0.2.53:53 have expired"
-              description: "ns1:9353 still serves their mail records, but no others, such as those of websites. `rrdns status` there shows why the zone transfers fail."
+              description: "ns1:9353 still serves the mail records of these zones. Their other records, such as website addresses, are no longer served. `rrdns status` there shows why the zone transfers fail."
               runbook: docs/whole-zones.md#zones-from-a-primary
       - {eval_time: 14m, alertname: RrdnsZonesWaiting, exp_alerts: []}
       - eval_time: 16m
@@ -251,7 +251,7 @@ tests:
           - exp_labels: {severity: ticket, job: rrdns, instance: "ns1:9353", source: "192.0.2.53:53", state: waiting}
             exp_annotations:
               summary: "2 zones from 192.0.2.53:53 have never been transferred"
-              description: "ns1:9353 serves only their mail records. `rrdns status` there shows why the zone transfers fail."
+              description: "ns1:9353 serves only the mail records of these zones. `rrdns status` there shows why the zone transfers fail."
               runbook: docs/whole-zones.md#zones-from-a-primary
       - {eval_time: 2h5m, alertname: RrdnsZonesLate, exp_alerts: []}
       - eval_time: 2h15m
@@ -260,7 +260,7 @@ tests:
           - exp_labels: {severity: ticket, job: rrdns, instance: "ns1:9353", source: "192.0.2.53:53", state: late}
             exp_annotations:
               summary: "4 zones from 192.0.2.53:53 cannot be refreshed from their primary"
-              description: "ns1:9353 serves their last good versions until they expire. `rrdns status` there shows why the refresh fails."
+              description: "ns1:9353 serves the last good version of each zone until that zone expires. `rrdns status` there shows why the refresh fails."
               runbook: docs/whole-zones.md#zones-from-a-primary
 
   - name: a start that found a broken configuration
@@ -396,7 +396,7 @@ tests:
           - exp_labels: {severity: ticket, job: rrdns, instance: "ns1:9353", server: "203.0.113.53:53", about: "192.0.2.12"}
             exp_annotations:
               summary: "The name server 203.0.113.53:53 gives different answers from ns1:9353: 192.0.2.12"
-              description: "An override, a reload or a key may be missing on one of them: `rrdns compare` on ns1:9353 shows what differs."
+              description: "One of the two servers may have missed an override or a reload, or may lack a key. `rrdns compare` on ns1:9353 shows what differs."
               runbook: docs/other-servers.md#what-goes-wrong
       - {eval_time: 1m, alertname: RrdnsOtherServerSilent, exp_alerts: []}
       - eval_time: 3m
@@ -531,7 +531,7 @@ tests:
           - exp_labels: {severity: ticket, job: rrdns, instance: "ns1:9353", node: server1, role: primary, address: 192.0.2.11, port: "25", host: mx2.example.com.}
             exp_annotations:
               summary: "The certificate of server1 (192.0.2.11) is not valid for mx2.example.com."
-              description: "rrdns removed the address from that host. `rrdns probe server1` shows why."
+              description: "rrdns no longer returns the node's address for this MX host. `rrdns probe server1` shows why."
               runbook: docs/mx-records.md#tls
   - name: certificates and TLSA records
     interval: 1m
@@ -571,7 +571,7 @@ tests:
           - exp_labels: {severity: ticket, job: rrdns, instance: "ns1:9353", secondary: "198.51.100.54:53"}
             exp_annotations:
               summary: "The secondary 198.51.100.54:53 is behind in 2 zones"
-              description: "It may return nodes that are down. `rrdns status` on ns1:9353 shows its last zone transfer; the secondary's own log shows why transfers fail."
+              description: "The secondary may still return the addresses of failed nodes. `rrdns status` on ns1:9353 shows its last zone transfer; the secondary's own log shows why transfers fail."
               runbook: docs/secondaries.md#when-a-secondary-is-behind
       - {eval_time: 8m, alertname: RrdnsNotifyUnanswered, exp_alerts: []}
       - eval_time: 15m
@@ -598,7 +598,7 @@ tests:
           - exp_labels: {severity: page, job: rrdns, instance: "ns1:9353", file: overrides.json, problem: unreadable}
             exp_annotations:
               summary: "ns1:9353 cannot read the state file overrides.json"
-              description: "The domains, overrides or keys in it may be missing from the answers. The file is not overwritten: repair it, restore it or remove it. `rrdns status` shows the error."
+              description: "The domains, overrides or keys stored in this file may not be in effect. rrdns will not overwrite the file. Repair it, restore it or remove it. `rrdns status` shows the error."
               runbook: docs/state.md#files-that-cannot-be-rebuilt
       - {eval_time: 1m, alertname: RrdnsStateFileProblem, exp_alerts: []}
       - eval_time: 2m
@@ -752,7 +752,7 @@ tests:
           - exp_labels: {severity: ticket, job: rrdns, instance: "ns1:9353", node: server2, role: primary, address: 192.0.2.21, port: "25", check: transaction, warning: never_refused}
             exp_annotations:
               summary: "server2/primary (192.0.2.21) has never refused a test spam or virus"
-              description: "The transaction check cannot tell whether this node filters mail. Its filter may be broken, or may exempt the check. If the node filters only after accepting mail, remove `samples` for it and use the agent instead."
+              description: "The transaction check cannot tell whether this node filters mail. Check whether its filter is broken, or lets mail from rrdns through unscanned. If the node scans mail only after accepting it, remove its `samples` setting and monitor the filter with the rrdns agent."
               runbook: docs/alerts.md#alerts-about-nodes
       - {eval_time: 14m, alertname: RrdnsCheckWarning, exp_alerts: []}
       - eval_time: 16m
@@ -761,5 +761,5 @@ tests:
           - exp_labels: {severity: ticket, job: rrdns, instance: "ns1:9353", node: server3, role: primary, address: 192.0.2.31, port: "25", check: agent, warning: agent_unreachable}
             exp_annotations:
               summary: "server3/primary (192.0.2.31): the agent check reports a warning: agent_unreachable"
-              description: "A warning removes no node from DNS, but ns1:9353 may miss a failure while it lasts. `rrdns status` shows the details."
+              description: "The warning does not remove the node from DNS. Until its cause is fixed, ns1:9353 may not notice if the node fails. `rrdns status` shows the details."
               runbook: docs/alerts.md#alerts-about-nodes

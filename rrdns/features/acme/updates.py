@@ -71,7 +71,8 @@ def read_update(packet: bytes, query: Query, zone: Zone | None) -> Update:
         host = owner.removeprefix(LABEL)
         if host == owner or not takes_texts(zone, host):
             return Update(
-                REFUSED, why="only _acme-challenge.HOST can be updated, and only if it has no CNAME"
+                REFUSED,
+                why="the name to update must be _acme-challenge.HOST and must not be a CNAME",
             )
         rrtype, rrclass, _ttl, size_bytes = struct.unpack_from("!HHIH", packet, at)
         position = at + 10 + size_bytes

@@ -44,7 +44,8 @@ def _lint_recipients(report: Report, recipients: list[str], world: "ServedNames"
     others = [each for each in recipients if not _is_filtered(each, world)]
     place = report.at("alerts", "mail")
     advice = (
-        "notifications are delayed while all nodes are down; add an external recipient, or a"
+        "if all nodes fail, notifications cannot arrive until one recovers. Add an external"
+        " recipient, or a"
         " `command` or `url` channel"
     )
     if not others:

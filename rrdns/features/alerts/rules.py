@@ -119,9 +119,10 @@ RULES: Final = (
         "RrdnsSampleNeverRefused", "ticket", "15m",
         'rrdns_check_warning{warning="never_refused"} == 1',
         _NODE + " has never refused a test spam or virus",
-        "The transaction check cannot tell whether this node filters mail. Its filter may be"
-        " broken, or may exempt the check. If the node filters only after accepting mail, remove"
-        " `samples` for it and use the agent instead.",
+        "The transaction check cannot tell whether this node filters mail. Check whether its"
+        " filter is broken, or lets mail from rrdns through unscanned. If the node scans mail only"
+        " after accepting it, remove its `samples` setting and monitor the filter with the rrdns"
+        " agent.",
         "alerts.md#alerts-about-nodes", shared=True,
     ),
     Rule(
@@ -129,8 +130,9 @@ RULES: Final = (
         f'rrdns_check_warning{{warning=~"{_WARNINGS}"}} == 1'
         f" {_EXCEPT} {_FAST_CHECK_FAILED} {_NOT_DRAINED}",
         _NODE + ": the {{ $labels.check }} check reports a warning: {{ $labels.warning }}",
-        "A warning removes no node from DNS, but {{ $labels.instance }} may miss a failure while it"
-        " lasts. `rrdns status` shows the details.",
+        "The warning does not remove the node from DNS. Until its cause is fixed,"
+        " {{ $labels.instance }} may not notice if the node fails. `rrdns status` shows the"
+        " details.",
         "alerts.md#alerts-about-nodes",
     ),
     Rule(
@@ -142,18 +144,20 @@ RULES: Final = (
     Rule(
         "RrdnsHostDegraded", "page", "20s", "rrdns_host_degraded == 1",
         "{{ $labels.host }} ({{ $labels.family }}) has no healthy address of its own",
-        "The host returns its fallback's addresses, or fails open and returns unhealthy ones."
-        " IPv4 fails open even while IPv6 is healthy. Until this ends, legitimate senders move on"
-        " to the next MX, so filters should not penalize them for skipping the primary MX.",
+        "This MX host now resolves to the addresses of its fallback host, or to unhealthy"
+        " addresses (it fails open). Healthy IPv6 addresses do not prevent this for IPv4. Until"
+        " the host recovers, legitimate senders may move on to the next MX. Suspend any filter"
+        " rules that penalize senders for skipping the primary MX.",
         "operations.md#all-nodes-are-down", unsure=_ALL_UNCHECKED, shared=True,
     ),
     Rule(
         "RrdnsFailOpen", "page", "20s", "rrdns_host_failopen == 1",
         "{{ $labels.host }} ({{ $labels.family }}) is failing open",
-        "Too few addresses are healthy, so the host returns addresses that fail their checks. While"
-        " another host is healthy it returns only a few addresses, so that senders move on to that"
-        " MX. Drained addresses are returned only if nothing else is left. IPv4 fails open even"
-        " while IPv6 is healthy. Either the nodes are down or {{ $labels.instance }} cannot reach"
+        "Too few addresses are healthy, so rrdns returns addresses that fail their checks. If"
+        " another MX host is healthy, rrdns returns only a few failed addresses, so that senders"
+        " soon try that host. Drained addresses are returned only if nothing else is left. Healthy"
+        " IPv6 addresses do not prevent this for IPv4. Either the nodes are down or"
+        " {{ $labels.instance }} cannot reach"
         " them: `rrdns status` shows the reason for each.",
         "operations.md#all-nodes-are-down", unsure=_ALL_UNCHECKED, shared=True,
     ),
@@ -175,8 +179,8 @@ RULES: Final = (
     Rule(
         "RrdnsCheckerStale", "page", "1m", "rrdns_probe_age_seconds > 120",
         "{{ $labels.address }} has not been checked for {{ $value | humanizeDuration }}",
-        "The health check results on {{ $labels.instance }} are stale. A result that is older than"
-        " all its timeouts counts as unknown, and unknown counts as healthy.",
+        "The health check results on {{ $labels.instance }} are stale. rrdns treats an address"
+        " without a recent result as healthy, so a failed node may stay in DNS.",
         "operations.md#the-checks-do-not-work",
     ),
     Rule(
@@ -184,8 +188,9 @@ RULES: Final = (
         f'{_BY_INSTANCE} (increase(rrdns_probe_failures_total{{reason="local"}}[10m])) > 10'
         " unless on (instance) rrdns_checks_blind == 1",
         "{{ $labels.instance }} cannot send some of its checks",
-        "The error is local: no route, no file descriptors, or an outbound firewall rule. It"
-        " removes no node from DNS, but failures of the affected nodes go unnoticed.",
+        "Check that server's routes, open-file limit and outbound firewall rules. No node is"
+        " removed from DNS because of this error, but the server cannot detect a failure of the"
+        " affected nodes.",
         "operations.md#the-checks-do-not-work",
     ),
     Rule(
@@ -198,8 +203,9 @@ RULES: Final = (
     Rule(
         "RrdnsReloadFailed", "ticket", "5m", "rrdns_config_last_reload_successful == 0",
         "The configuration on {{ $labels.instance }} was refused, or only partly applied",
-        "The previous configuration stays active; if the only errors are bad lines in domain files,"
-        " those lines are skipped. `rrdns check-config` lists all errors with their positions.",
+        "If the only errors are bad lines in domain files, rrdns skipped those lines and applied"
+        " the rest. Otherwise the previous configuration stays active. `rrdns check-config` lists"
+        " all errors with their positions.",
         "operations.md#a-reload-is-refused",
     ),
     Rule(
@@ -239,21 +245,24 @@ RULES: Final = (
     Rule(
         "RrdnsZonesExpired", "page", "1m", 'rrdns_whole_zones{state="expired"} > 0',
         "{{ $value }} zones from {{ $labels.source }} have expired",
-        "{{ $labels.instance }} still serves their mail records, but no others, such as those of"
-        " websites. `rrdns status` there shows why the zone transfers fail.",
+        "{{ $labels.instance }} still serves the mail records of these zones. Their other records,"
+        " such as website addresses, are no longer served. `rrdns status` there shows why the zone"
+        " transfers fail.",
         "whole-zones.md#zones-from-a-primary",
     ),
     Rule(
         "RrdnsZonesWaiting", "ticket", "15m", 'rrdns_whole_zones{state="waiting"} > 0',
         "{{ $value }} zones from {{ $labels.source }} have never been transferred",
-        "{{ $labels.instance }} serves only their mail records. `rrdns status` there shows why the"
+        "{{ $labels.instance }} serves only the mail records of these zones. `rrdns status` there"
+        " shows why the"
         " zone transfers fail.",
         "whole-zones.md#zones-from-a-primary",
     ),
     Rule(
         "RrdnsZonesLate", "ticket", "2h", 'rrdns_whole_zones{state="late"} > 0',
         "{{ $value }} zones from {{ $labels.source }} cannot be refreshed from their primary",
-        "{{ $labels.instance }} serves their last good versions until they expire. `rrdns status`"
+        "{{ $labels.instance }} serves the last good version of each zone until that zone expires."
+        " `rrdns status`"
         " there shows why the refresh fails.",
         "whole-zones.md#zones-from-a-primary",
         remark="The delay is long because retries of a zone transfer may be an hour apart.",
@@ -269,8 +278,8 @@ RULES: Final = (
         "RrdnsStateFileUnreadable", "page", "20s",
         'rrdns_state_file_problem{problem="unreadable"} == 1',
         "{{ $labels.instance }} cannot read the state file {{ $labels.file }}",
-        "The domains, overrides or keys in it may be missing from the answers. The file is not"
-        " overwritten: repair it, restore it or remove it. `rrdns status` shows the error.",
+        "The domains, overrides or keys stored in this file may not be in effect. rrdns will not"
+        " overwrite the file. Repair it, restore it or remove it. `rrdns status` shows the error.",
         "state.md#files-that-cannot-be-rebuilt",
     ),
     Rule(
@@ -318,7 +327,8 @@ RULES: Final = (
     Rule(
         "RrdnsSecondaryBehind", "ticket", "5m", "rrdns_secondary_behind > 0",
         "The secondary {{ $labels.secondary }} is behind in {{ $value }} zones",
-        "It may return nodes that are down. `rrdns status` on {{ $labels.instance }} shows its last"
+        "The secondary may still return the addresses of failed nodes. `rrdns status` on"
+        " {{ $labels.instance }} shows its last"
         " zone transfer; the secondary's own log shows why transfers fail.",
         "secondaries.md#when-a-secondary-is-behind",
     ),
@@ -336,7 +346,8 @@ RULES: Final = (
         "RrdnsServersDiffer", "ticket", "45s", "rrdns_other_server_difference == 1",
         "The name server {{ $labels.server }} gives different answers from {{ $labels.instance }}:"
         " {{ $labels.about }}",
-        "An override, a reload or a key may be missing on one of them: `rrdns compare` on"
+        "One of the two servers may have missed an override or a reload, or may lack a key. `rrdns"
+        " compare` on"
         " {{ $labels.instance }} shows what differs.",
         "other-servers.md#what-goes-wrong", shared=True,
         unsure='max by (server) (rrdns_other_server_state{state="silent"}) == 1',
@@ -411,7 +422,8 @@ RULES: Final = (
         "RrdnsCertificateInvalid", "ticket", "2m", "rrdns_certificate_invalid == 1",
         "The certificate of {{ $labels.node }} ({{ $labels.address }}) is not valid for"
         " {{ $labels.host }}",
-        "rrdns removed the address from that host. `rrdns probe {{ $labels.node }}` shows why.",
+        "rrdns no longer returns the node's address for this MX host. `rrdns probe"
+        " {{ $labels.node }}` shows why.",
         "mx-records.md#tls",
     ),
     Rule(

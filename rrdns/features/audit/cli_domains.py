@@ -133,7 +133,10 @@ def profile_elsewhere(path: str, config: Config, domain: Name) -> str | None:
         except ControlError as error:
             if len(config.profiles) > 1 and not isinstance(error, RefusedError):
                 text = to_text(domain).removesuffix(".")
-                click.echo(f"{text} may have another profile, but {error}", err=True)
+                click.echo(
+                    f"cannot look up the profile of {text}, so the wrong one may be used: {error}",
+                    err=True,
+                )
     return None
 
 

@@ -119,9 +119,9 @@ def _exchanges(name: str, expected: Expected, observed: Observed) -> Iterator[Fi
         yield Finding(Code.MX_FOREIGN, text, listed(observed.mx))
     if observed.unresolved:
         text = (
-            f"MX records of {name} name our hosts {names(observed.unresolved)}, but these do not"
-            " resolve, so senders cannot reach them. Keep the records: the filter's operator has"
-            " to repair this (`rrdns doctor`)."
+            f"MX records of {name} point to our hosts {names(observed.unresolved)}, which do not"
+            " resolve, so senders cannot reach them. Do not change the MX records. The filter's"
+            " operator has to repair this (`rrdns doctor`)."
         )
         seen = ", ".join(f"{shown(host)}: {why}" for host, why in observed.unresolved.items())
         yield Finding(Code.MX_UNRESOLVED, text, seen)
@@ -132,9 +132,10 @@ def _exchanges(name: str, expected: Expected, observed: Observed) -> Iterator[Fi
     ]
     if aliases:
         text = (
-            f"MX records of {name} reach our hosts through other names: {listed(aliases)}. Mail"
-            " servers may refuse an alias (RFC 2181, section 10.3), and a copied address goes"
-            f" stale when ours changes. Use our host names directly: {listed(expected.mx)}."
+            f"MX records of {name} reach our hosts through other names: {listed(aliases)}. If such"
+            " a name is a CNAME, mail servers may refuse it (RFC 2181, section 10.3). If it has"
+            " its own address records, they go stale when our addresses change. Use our host names"
+            f" directly: {listed(expected.mx)}."
         )
         seen = ", ".join(
             f"{shown(each.name)} is an alias of {shown(observed.aliases[each.name])}"
@@ -151,7 +152,7 @@ def _likely_typo(exchange: Name, expected: Expected, observed: Observed) -> str:
     if labels(exchange)[-1].isdigit():
         return "an MX record cannot name an address"
     if any(exchange.startswith(host.removesuffix(ROOT)) for host in expected.ours):
-        return "our host name needs a trailing dot there, or the zone name is appended to it"
+        return "our host name lacks its trailing dot, so the zone name was appended to it"
     return f"{shown(exchange)} does not exist" if observed.aliases.get(exchange) == ROOT else ""
 
 

@@ -74,8 +74,9 @@ def _spf(name: str, spf: SpfRecord, include: Name | None) -> Iterator[Finding]:
         yield Finding(Code.SPF, text, spf.text)
     elif spf.blocks_ours:
         text = (
-            f"In the SPF record of {name}, {spf.blocks_ours} matches some of our servers before our"
-            " include does, so their mail does not pass. Remove it, or move it after the include."
+            f"In the SPF record of {name}, {spf.blocks_ours} comes before our include and matches"
+            " some of our servers, so mail from those servers does not pass SPF. Remove that term,"
+            " or move it after the include."
         )
         yield Finding(Code.SPF, text, spf.text)
     elif term and b"" not in spf.names:
@@ -85,7 +86,9 @@ def _spf(name: str, spf: SpfRecord, include: Name | None) -> Iterator[Finding]:
                 ". The record has this term, but its position or qualifier makes it ineffective."
             )
         elif spf.lookups >= MAX_LOOKUPS:
-            text += f", and remove another term: more than {MAX_LOOKUPS} lookups break the record."
+            text += (
+                f". Also remove another term, because SPF allows only {MAX_LOOKUPS} DNS lookups."
+            )
         yield Finding(Code.SPF, text, spf.text)
 
 

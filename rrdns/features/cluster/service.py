@@ -310,8 +310,8 @@ class ClusterMember(Component):
         ]
         for name, at in self._left(0.0).items():
             found.append(
-                f"{name} left the cluster at {utc(at)}: if it is still running, it applies the"
-                " override once it reaches etcd"
+                f"{name} left the cluster at {utc(at)}: if that server is still running, it will"
+                " apply the override when it reconnects to etcd"
             )
         return tuple(found)
 

@@ -112,7 +112,8 @@ def _invalid(scrape: Scrape) -> Rows:
 
 TLSA_FAMILIES = (
     Family("rrdns_certificate_invalid", "gauge",
-           "1 while an address is removed from a host because its certificate is invalid for it.",
+           "1 while an address is removed from a host because the node's certificate is invalid"
+           " for the host name.",
            (*TARGET, "host"), _invalid),
     Family("rrdns_tlsa_state", "gauge",
            "Whether a node's certificate matches a host's TLSA records; the series of the current"

@@ -106,8 +106,8 @@ def _ds(zone: ExpectedZone, observed: ObservedZone) -> Iterator[Result]:
     elif wrong:
         text = f"no DS record of the parent matches a key at {_listed(wrong)}: validation fails"
         remedy = (
-            f"Give the parent the DS record that `rrdns dnssec ds {subject}` prints, and all name"
-            " servers the same keys."
+            f"Give the parent the DS record that `rrdns dnssec ds {subject}` prints. Make sure that"
+            " all name servers have the same keys."
         )
         yield Finding(Code.DS_MISMATCH, subject, text, remedy)
     elif keys:

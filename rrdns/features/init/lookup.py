@@ -122,8 +122,8 @@ class Lookup:
                 )
             if name in of_parent:
                 self._warnings.append(
-                    f"{to_text(name)} is a name server of {to_text(parent)} already:"
-                    " rrdns cannot share its address and port"
+                    f"{to_text(name)} is a name server of {to_text(parent)} already: rrdns cannot"
+                    " listen on the same address and port as that server"
                 )
             published = await self._addresses(name)
             servers.append(NameServer(name, given or published, published))

@@ -71,28 +71,29 @@ def warnings(survey: Survey) -> Iterator[str]:
     for parent in survey.signed_parents:
         yield (
             f"the parent zone {to_text(parent)} is signed (DNSSEC). The delegated names will be"
-            " unsigned, which turns off DANE for them, unless you set `dnssec: true` under"
+            " unsigned, which turns off DANE for them. To sign them, set `dnssec: true` under"
             " `delegated` and add their DS records to the parent (docs/dnssec.md)"
         )
     for host in survey.hosts:
         is_complete = len(copied_texts(host)) == len(host.texts)
         for rrset in (*host.hidden, *([] if is_complete else [f"{to_text(host.name)} TXT"])):
             yield (
-                f"the delegation will hide {rrset}: move it into the records of this host"
+                f"the delegation will hide {rrset}: to keep it, add it to this host's `records`"
                 " under delegated.hosts"
             )
     if len(nodes(survey.hosts)) == 1:
         yield "there is only one node, so nothing can fail over: add more under `nodes`"
     elif not all(map(_is_one_machine, survey.hosts)):
         yield (
-            "an MX host has several addresses, and each became a node: list the addresses of one"
-            " machine under one node, so that a drain covers all of them"
+            "an MX host has several addresses, and init made a separate node for each. If some"
+            " belong to the same machine, list them under one node, so that a drain covers all of"
+            " them"
         )
     if len(survey.nameservers) == 1:
         yield "there is only one name server: while it is down, no mail arrives"
     for server in survey.nameservers:
         if not server.addresses:
             yield (
-                f"the name server {to_text(server.name)} has no address: add its A record before"
-                " the NS records, and list the address under `peers`"
+                f"the name server {to_text(server.name)} has no address: publish its A record"
+                " before you add the NS records, and list the address under `peers`"
             )

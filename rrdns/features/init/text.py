@@ -73,7 +73,7 @@ def instructions(survey: Survey) -> str:
     """Return the changes for the parent zone, with each record as a line of a zone file."""
     changes = plan.changes(survey)
     parents = " and ".join(dict.fromkeys(_bare(host.parent) for host in survey.hosts))
-    lines = [f"Once rrdns answers on all name servers, change {parents}. The MX records stay."]
+    lines = [f"Once rrdns answers on all name servers, edit {parents}. Keep the MX records."]
     lines += ["", "Remove:"]
     lines += [f"  {name} IN {rrtype} {value}" for name, rrtype, value in changes.remove]
     lines += ["", "Add:"]

@@ -72,8 +72,8 @@ def announce(
             zones[apex] = _with_records(zones[apex], ours)
         for where in shadowed:
             message = (
-                f"another record at {where} replaces the id of this policy, so senders do not"
-                " notice when the policy changes: remove that record"
+                f"another record at {where} hides the TXT record with this policy's id, so senders"
+                " do not notice policy changes: remove the other record"
             )
             report.warning(place, message)
         if missing := [part for part in (MX_OF_APEX, RECORDS) if part not in models[name].overlay]:
@@ -122,10 +122,11 @@ def lost_names(old: Config, new: Config) -> Iterator[str]:
             continue
         successor = new.mta_sts.get(profile)
         remedy = (
-            "restore them, as CNAME records to the new names if the profile was renamed. To end"
-            " MTA-STS, first set `mode: none` and wait until `max_age` has passed"
+            "restore the removed names. If you renamed the profile, make each old name a CNAME to"
+            " its new name. To end MTA-STS, first set `mode: none` and wait until `max_age` has"
+            " passed"
             if successor is None
-            else "keep them as CNAME records to "
+            else "restore the removed names as CNAME records to "
             + " and ".join(map(to_text, successor.leads.values()))
         )
         yield (

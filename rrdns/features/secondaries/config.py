@@ -49,8 +49,8 @@ def read_transfers(
         catalog = _catalog(report, model.catalog)
         if all(entry.key is None for entry in model.secondaries):
             message = (
-                "a catalog reveals all customers' domains: give a secondary a TSIG `key` so that"
-                " it can transfer the catalog"
+                "no secondary can transfer the catalog: give at least one a TSIG `key`. A key is"
+                " required because the catalog reveals all customers' domains"
             )
             report.error(report.at("transfers", "catalog"), message, needs=("transfers",))
     may_update = None

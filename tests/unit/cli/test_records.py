@@ -67,7 +67,9 @@ def test_domains_of_a_database_and_of_the_audit_have_their_profile(rrdns, stub, 
     assert rrdns("records", "new.test").stderr.startswith("new.test. is not configured")
     stub.replies["GET", "/api/v1/domains/new.test."] = 500, {}
     told, _ = rrdns("records", "new.test").stderr.splitlines()
-    assert told.startswith("new.test may have another profile, but the server at ")
+    assert told.startswith(
+        "cannot look up the profile of new.test, so the wrong one may be used: the server at "
+    )
 
 
 def test_a_profile_can_be_chosen(rrdns: Rrdns) -> None:

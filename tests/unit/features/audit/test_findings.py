@@ -95,7 +95,7 @@ def test_an_alias_of_our_host_counts_as_ours_but_is_reported() -> None:
     [
         (ROOT, "accepts no mail"),
         (from_text("192.0.2.11."), "cannot name an address"),
-        (from_text("mx1.example.com.customer.test."), "needs a trailing dot"),
+        (from_text("mx1.example.com.customer.test."), "lacks its trailing dot"),
         (FOREIGN, "spam can use it to bypass"),
         (from_text("mx9.example.com."), "mx9.example.com does not exist"),
     ],

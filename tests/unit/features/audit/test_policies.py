@@ -106,10 +106,10 @@ def test_an_include_without_effect_and_plus_all_are_reported() -> None:
         )
     full = SpfRecord("v=spf1 a a a a a a a a a a -all", frozenset(), lookups=10)
     assert text(full, include).endswith(
-        "remove another term: more than 10 lookups break the record."
+        "remove another term, because SPF allows only 10 DNS lookups."
     )
     blocked = SpfRecord("v=spf1", frozenset({include}), blocks_ours="-ip4:192.0.2.7")
-    assert "-ip4:192.0.2.7 matches some of our servers" in text(blocked, include)
+    assert "-ip4:192.0.2.7 comes before our include" in text(blocked, include)
     everybody = SpfRecord("v=spf1 +all", frozenset(), passes_all="+all")
     assert text(everybody, None).endswith("Write ~all instead of +all.")
     assert text(everybody, include).endswith("of +all. Add before `all`: include:_spf.example.com")

@@ -108,7 +108,7 @@ def test_json_with_a_signed_parent_and_other_records(path):
 def test_a_customer_domain_leads_to_the_zone_of_its_mx_hosts():
     more = ("customer.test. 60 MX 10 mx1.example.com.", "example.com. 60 NS ns1.example.com.")
     result = init("customer.test", records=ZONE + more)
-    assert "change example.com." in result.stderr
+    assert "edit example.com." in result.stderr
     # The name ns1 already serves the parent zone, so init suggests rrdns1.
     assert "mx1.example.com. 3600 IN NS rrdns1.example.com." in result.stderr
 

@@ -96,11 +96,11 @@ def messages(tmp_path, text):
 
 def test_a_record_that_hides_the_id_is_warned_of(tmp_path):
     own = "{type: TXT, value: v=STSv1; id=1}"
-    assert "replaces the id" not in messages(tmp_path, made())
+    assert "hides the TXT record" not in messages(tmp_path, made())
     in_profile = made(records=f"{{_mta-sts: {own}}}")
-    assert "at _mta-sts in the profile replaces the id" in messages(tmp_path, in_profile)
+    assert "at _mta-sts in the profile hides the TXT record" in messages(tmp_path, in_profile)
     in_zone = made().replace("    hosts:", f"    records: {{default._mta-sts: {own}}}\n    hosts:")
-    assert "at default._mta-sts.example.com. replaces the id" in messages(tmp_path, in_zone)
+    assert "at default._mta-sts.example.com. hides the TXT record" in messages(tmp_path, in_zone)
 
 
 def test_an_overlay_that_withholds_the_records_is_mentioned(tmp_path):
