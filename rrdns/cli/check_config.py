@@ -49,7 +49,7 @@ class _CopyReader(Reader):
     "--installed-as",
     metavar="FILE",
     type=click.Path(readable=False, dir_okay=False),
-    help="Check a temporary copy of FILE, and resolve its relative paths from FILE's directory.",
+    help="Resolve relative paths as if the configuration were installed at the path FILE.",
 )
 @json_option
 @config_option()

@@ -78,7 +78,8 @@ def import_zone(
         _note(
             "no MX host has an address in these zones, so there are no nodes in the output. Name"
             " the MX hosts with --host, or copy the zones into the configuration that has your"
-            " nodes. If you only filter a domain's mail, just list it under domains instead"
+            " nodes. To filter a domain's mail, you need not import its zone: list the domain"
+            " under `domains`"
         )
     if unchecked := [to_text(name) for name in unchecked_hosts(zones, chosen)]:
         _note(
@@ -166,8 +167,8 @@ def _zone(
         own[NS] = RRset(NS, own[SOA].ttl_seconds, (server,))
         shown = to_text(server)
         _note(
-            f"{file} has no NS at {to_text(apex)}: using {shown} from its SOA; replace that name"
-            " with your name servers"
+            f"{file} has no NS at {to_text(apex)}: using {shown} from its SOA; list your own name"
+            " servers under `nameservers` in the output"
         )
     return ImportedZone(apex, rrsets, str(file)), specials
 

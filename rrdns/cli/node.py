@@ -54,7 +54,7 @@ class State(click.Choice[str]):
 @click.option(
     "--wait",
     is_flag=True,
-    help="With drain, wait until cached answers expire; with undrain, until the node is healthy.",
+    help="Make drain wait for cached answers to expire, and undrain for the node to be healthy.",
 )
 @click.option("--force", is_flag=True, help="Allow draining the last healthy node.")
 @click.option("--timeout", metavar="DURATION", help="Time limit for undrain --wait. [10m]")
@@ -216,7 +216,7 @@ def _wait_until_back(
         result.add_servers(
             name,
             report,
-            f"has not confirmed that the node is back in rotation after {duration_text(seconds)}",
+            f"did not confirm within {duration_text(seconds)} that the node is back in rotation",
         )
         if report["ok"]:
             result.say(f"{name}: healthy on all servers")

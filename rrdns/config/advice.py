@@ -54,9 +54,8 @@ def _check_negative_ttls(report: Report, root: RootModel) -> None:
         is_written = "minimum" in zone.soa.model_fields_set
         if is_written and shortest is not None and zone.soa.minimum > shortest:
             message = (
-                "secondaries use this value as the TTL of empty AAAA answers, so after an IPv6"
-                " outage senders would not see a host's IPv6 addresses for that long: set it to"
-                f" {shortest}s"
+                "this value delays recovery from an IPv6 outage, because secondaries use it as"
+                f" the TTL of empty AAAA answers: set it to {shortest}s"
             )
             report.warning(report.at("zones", name, "soa", "minimum"), message)
 
@@ -68,8 +67,8 @@ def _check_durations(report: Report) -> None:
             seconds = int(scalar.text)
             if seconds >= _LONG_SECONDS:
                 message = (
-                    f"{seconds} means {seconds} seconds, which is {duration_text(seconds)}:"
-                    f" write {seconds}ms for milliseconds, or {seconds}s"
+                    f"{seconds} has no unit, so it is read as seconds ({duration_text(seconds)}):"
+                    f" write {seconds}ms or {seconds}s"
                 )
                 report.warning(report.at(*path), message)
 

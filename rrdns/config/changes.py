@@ -198,8 +198,8 @@ def _domains(old: Config, new: Config, has_lost_its_key: Callable[[Name], bool])
     if bogus.count:
         yield (
             f"domains: the signing key changed for {bogus.count} of them"
-            f" ({abridged(bogus.first, _SHOWN, bogus.count)}): DNSSEC validation fails while the"
-            " parent has the old DS"
+            f" ({abridged(bogus.first, _SHOWN, bogus.count)}): DNSSEC validation fails until the"
+            " parent zone has the new DS record"
         )
 
 

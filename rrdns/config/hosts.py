@@ -56,8 +56,8 @@ class HostMaker:
                 continue
             if key and (to_ascii(key).lower() + ".").endswith("." + to_text(apex)):
                 message = (
-                    f"means {to_text(name)}: keys are relative to the zone; add a final dot for a"
-                    " full name"
+                    f"this name becomes {to_text(name)} because the zone is appended: add a final"
+                    " dot to prevent that"
                 )
                 self.report.warning(place, message)
             for named, ttl_seconds in (("ttl", model.ttl), ("ipv6_ttl", model.ipv6_ttl)):

@@ -30,9 +30,9 @@ def _check_default_profile(report: Report, config: Config) -> None:
     )
     if written != if_sorted:
         message = (
-            "`rrdns records` and the audit use this profile for unlisted domains only because it"
-            f" comes first; if a tool sorts the YAML keys, they would use {min(candidates)}: name"
-            " one profile 'default'"
+            "no profile is named 'default', so `rrdns records` and the audit use this first"
+            " profile for unlisted domains. If a tool sorts the YAML keys, they will"
+            f" use {min(candidates)}: name one profile 'default'"
         )
         report.warning(report.at_key("profiles", candidates[0]), message)
 
@@ -48,9 +48,9 @@ def _check_hosts(report: Report, config: Config) -> None:
     is_one_set = len({name[name[0] + 1 :] for name in names}) == 1
     if is_one_set and in_mx_order(names) != in_mx_order(sorted(names, key=to_text)):
         message = (
-            "`rrdns records` and the audit take the MX preferences from the order of the hosts,"
-            " which would change if a tool sorts the YAML keys: set profiles.default.mx, or make"
-            " delegated.hosts a list"
+            "the order of the hosts sets the MX preferences in `rrdns records` and the audit. If a"
+            " tool sorts the YAML keys, the preferences will change. To prevent that, set"
+            " profiles.default.mx or make delegated.hosts a list"
         )
         section = "delegated" if report.written.delegated_hosts else "zones"
         report.warning(report.at(section), message)

@@ -106,9 +106,7 @@ def lint(
         _lint_delegations(report, made)
     for made in profiles:
         if A in made.contents.rrsets.get(b"", {}):
-            message = (
-                "senders deliver mail to this A record at the apex only if the domain has no MX"
-            )
+            message = "this A record at the apex does not affect mail while the domain has an MX"
             report.info(made.places[b"", A], message)
 
 
@@ -137,7 +135,8 @@ def _lint_mx(
     if ROOT in exchanges:
         if len(exchanges) > 1:
             message = (
-                "a null MX must be the only MX: remove it, or all others (RFC 7505, section 3)"
+                "a null MX must be the only MX: remove it or the other MX records (RFC 7505,"
+                " section 3)"
             )
             report.error(places[exchanges.index(ROOT)], message)
         return
@@ -160,8 +159,8 @@ def _lint_mx(
             add_problem(place, message, needs=_ALL)
         if parts[0] in node_names:
             message = (
-                f"{shown} is named like the node {parts[0].decode()}: an MX host name should cover"
-                " all nodes, not just one"
+                f"{shown} is named like the node {parts[0].decode()}: use an MX name that stands"
+                " for the whole cluster"
             )
             report.warning(place, message)
 

@@ -50,7 +50,7 @@ def check_handwriting(report: Report) -> None:
             message = f"strict servers refuse an address without brackets: write [{scalar.text}]"
             report.warning(report.at(*where), message)
         elif where[-1] == "ttl" and scalar.text == "1":
-            message = "1 means 'automatic' at Cloudflare, but here it is a TTL of one second"
+            message = "this TTL is one second: unlike Cloudflare, rrdns has no 'automatic' TTL"
             report.warning(report.at(*where), message)
         elif where[-1] == "spf_include":
             # Operators sometimes paste SPF syntax along with the name, so check only the name.
@@ -67,8 +67,8 @@ def _check_key(report: Report, path: Path, key: str, apex: Name | None) -> None:
         name = from_key(key, apex)
         if name.endswith(apex[:-1] + apex):
             message = (
-                f"means {to_text(name)}: keys are relative to the zone; add a final dot for a full"
-                " name"
+                f"this name becomes {to_text(name)} because the zone is appended: add a final dot"
+                " to prevent that"
             )
             report.warning(place, message)
 

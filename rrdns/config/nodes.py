@@ -176,8 +176,8 @@ class Targets:
             self.report.error(self.report.at(*path, keys[0]), message, needs=["health", path[0]])
         elif settings.recipient.partition("@")[0].lower() in ("postmaster", "abuse"):
             message = (
-                f"{settings.recipient} is read by a person, who would get every test spam or virus"
-                " that a node accepts: use an address whose mail the nodes filter and discard"
+                f"{settings.recipient} is read by a person, who would receive test spam and"
+                " viruses: use an address whose mail the nodes filter and discard"
             )
             self.report.warning(self.report.at(*path, keys[-1]), message)
 

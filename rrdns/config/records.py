@@ -67,7 +67,7 @@ class Rrsets:
                 message = (
                     "the apex has SOA and NS, so it cannot have a CNAME: use A and AAAA"
                     if not owner
-                    else f"{_shown(owner)} has other records, so it cannot have a CNAME, too"
+                    else f"{_shown(owner)} has other records, so it cannot also have a CNAME"
                 )
                 self.report.error(place, message)
         self._check_redirections(hosts)
@@ -81,7 +81,7 @@ class Rrsets:
                 message = f"is below the DNAME of {_shown(above)}, which hides it"
                 self.report.error(place, f"{_shown(owner)} {type_text(rrtype)} {message}")
             elif rrtype == NS and owner and owner in redirections:
-                message = f"{_shown(owner)} has a DNAME, so it cannot be delegated, too"
+                message = f"{_shown(owner)} has a DNAME, so it cannot also be delegated"
                 self.report.error(place, message)
         for owner in hosts:
             above = _nearest(redirections, owner)

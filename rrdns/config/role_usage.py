@@ -35,7 +35,7 @@ def check_usage(
             left_out.setdefault((abridged(missing, _SHOWN), roles), []).append(to_text(host.name))
     for (missing_text, roles), names_of_hosts in left_out.items():
         unable = abridged(names_of_hosts, _SHOWN)
-        message = f"no address for the role {roles}, so {unable} cannot use these nodes"
+        message = f"these nodes have no address for the role {roles}, so {unable} cannot use them"
         report.warning(report.at("nodes"), f"{missing_text}: {message}")
 
 
@@ -60,7 +60,7 @@ def _why(node: Node, role: str, asking: Sequence[HostModel]) -> str:
     of_role = [host for host in asking if role in (host.role or ())]
     if not of_role:
         if role in ProbeModel.model_fields:
-            return f"no host uses the role {role}: health check settings belong under `health`"
+            return f"{role} is read as a role here: move this health check setting under `health`"
         known = [word for host in asking for word in host.role or ()]
         return f"no host uses the role {role}{_hint(role, known)}"
     of_pool = [host for host in of_role if (host.pool or "default") == node.pool]

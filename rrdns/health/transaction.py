@@ -40,7 +40,10 @@ def judge_transaction(
                 replace(result, reason=Reason.UNFILTERED, phase="message", code=250, text=text)
             )
         return Outcome(outcome.result, Caution.UNFILTERED, text)
-    text = f"has never refused the {_names(result.accepted)} test message: its filter is not tested"
+    text = (
+        f"has never refused the {_names(result.accepted)} test message, so the filter may not be"
+        " working: check the filter and the test recipient"
+    )
     return Outcome(outcome.result, Caution.NEVER_REFUSED, text)
 
 

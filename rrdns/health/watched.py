@@ -105,7 +105,7 @@ class WatchedTarget:
             if result.ok:
                 passed[is_ipv6] = now - sum(result.seconds.values())
                 if self._greets_too_late_to_return(result):
-                    text = "the greeting came just before the timeout"
+                    text = "the greeting is still too slow: it almost timed out"
                     return replace(
                         result, reason=Reason.TIMEOUT, phase="banner", code=None, text=text
                     )

@@ -271,9 +271,9 @@ def released(overrides: Overrides, old: Config, new: Config) -> Iterator[str]:
             if held[1].state is Verdict.DOWN and override_of(overrides, now.node, now.role) is None:
                 reported.add(was.target.address)
                 yield (
-                    f"overrides: {was.target.address} is back in DNS, since the override of"
-                    f" {place_text(held[0])} no longer matches it; to take it out again, run rrdns"
-                    f" node down {shlex.quote(now.node)}"
+                    f"overrides: {was.target.address} is back in DNS because it no longer belongs"
+                    f" to {place_text(held[0])}, which has an override. To take the address out"
+                    f" again, run rrdns node down {shlex.quote(now.node)}"
                 )
 
 

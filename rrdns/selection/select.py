@@ -249,7 +249,7 @@ def _selection(host: Host, family: Family, own: _Pool, spare: _Pool, answer: _An
         choices=_choices(own, chosen, instead),
         failopen=answer.failopen,
         degraded=bool(own.candidates) and not own.usable,
-        stand_ins=_choices(spare, chosen, "" if by_fallback else "it is not used as a fallback"),
+        stand_ins=_choices(spare, chosen, "" if by_fallback else "the fallback host is not used"),
         one_at_a_time=answer.one_at_a_time,
     )
 
@@ -294,7 +294,7 @@ def _why_selected(one: Candidate, *, is_usable: bool) -> str:
     if not is_usable:
         return ", returned because too few are healthy (fail open)"
     if one.standing is Eligibility.FULL:
-        return ", returned because the other nodes are under load, too"
+        return ", returned because the other nodes are also under load"
     return (
         ", returned because no other address is healthy"
         if one.standing is Eligibility.PENDING

@@ -8,7 +8,10 @@ from rrdns.model.settings import Endpoint
 
 _PORT = 9
 
-ONLY_THIS_ONE = "this address is the server itself, so no answers are compared: list its peers"
+ONLY_THIS_ONE = (
+    "this is the server's own address, so there is no peer to compare answers with: list the other"
+    " name servers"
+)
 
 
 def is_local(address: str) -> bool:

@@ -86,8 +86,8 @@ class DnsClient:
             )
         if reply.rcode == REFUSED:
             raise ResolverUnavailableError(
-                f"the resolver {self.resolver} refuses queries from this machine: allow them there,"
-                " or use another resolver"
+                f"the resolver {self.resolver} refuses queries from this machine: allow this"
+                " machine in the resolver's ACL, or use another resolver"
             )
         if reply.rcode == SERVFAIL and self._failures >= _RESOLVER_FAILURES:
             raise ResolverUnavailableError(

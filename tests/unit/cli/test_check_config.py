@@ -45,7 +45,7 @@ def test_a_server_that_names_only_itself_sends_no_queries(
     text = config_path.read_text()
     config_path.write_text(f"{text}other_servers: ['127.0.0.1:5399'{others}]\n")
     result = rrdns("check-config")
-    assert ("warning: other_servers: this is the server itself" in result.stderr) is said
+    assert ("warning: other_servers: this is the server's own address" in result.stderr) is said
 
 
 @pytest.mark.parametrize("name", ["none.yaml", "."])

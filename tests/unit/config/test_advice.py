@@ -32,8 +32,8 @@ BOTH = "server2: {primary: 192.0.2.21, secondary: 192.0.2.22}"
             f"{{server1: {{primary: 192.0.2.11, secondry: 192.0.2.12}}, {BOTH}}}",
             HOSTS,
             [
-                "nodes: server1: no address for the role secondary, so mx2.example.com. cannot"
-                " use these nodes",
+                "nodes: server1: these nodes have no address for the role secondary,"
+                " so mx2.example.com. cannot use them",
                 "nodes.server1.secondry: no host uses the role secondry: did you mean secondary?",
             ],
         ),
@@ -41,7 +41,7 @@ BOTH = "server2: {primary: 192.0.2.21, secondary: 192.0.2.22}"
             "{a: {primary: 192.0.2.11, secondary: 192.0.2.12, port: 192.0.2.13}}",
             HOSTS,
             [
-                "nodes.a.port: no host uses the role port: health check settings belong under"
+                "nodes.a.port: port is read as a role here: move this health check setting under"
                 " `health`"
             ],
         ),
@@ -74,8 +74,8 @@ BOTH = "server2: {primary: 192.0.2.21, secondary: 192.0.2.22}"
             " d: {one: 192.0.2.5}, e: {one: 192.0.2.6}}",
             "{mx1: {role: one}, mx2: {role: two}}",
             [
-                "nodes: b, c, d and 1 more: no address for the role two, so mx2.example.com."
-                " cannot use these nodes"
+                "nodes: b, c, d and 1 more: these nodes have no address for the role two,"
+                " so mx2.example.com. cannot use them"
             ],
         ),
         ("{a: {one: 192.0.2.11}}", "{mx1: {addresses: 192.0.2.12}}", []),
@@ -94,7 +94,7 @@ def test_a_role_that_no_node_has_yet_may_come_first(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("value", "said"),
     [
-        ("3000", "3000 means 3000 seconds, which is 50m: write 3000ms for milliseconds, or 3000s"),
+        ("3000", "3000 has no unit, so it is read as seconds (50m): write 3000ms or 3000s"),
         ("99", None),
         ("3000s", None),
     ],

@@ -151,8 +151,8 @@ def test_domains_that_were_there_and_lost_their_key_may_be_bogus(tmp_path: Path)
     lost = from_text("c.test."), from_text("new.test.")
     assert changes(before, after, lost.__contains__) == [
         "domains: 1 added (new.test), 2 with another profile (d.test, c.test)",
-        "domains: the signing key changed for 1 of them (c.test): DNSSEC validation fails while"
-        " the parent has the old DS",
+        "domains: the signing key changed for 1 of them (c.test): DNSSEC validation fails until"
+        " the parent zone has the new DS record",
     ]
 
 

@@ -122,7 +122,8 @@ def test_single_ones_are_reported_unless_others_may_have_been_left_out() -> None
     [
         (
             ".",
-            "error: a null MX must be the only MX: remove it, or all others (RFC 7505, section 3)",
+            "error: a null MX must be the only MX: remove it or the other MX records (RFC 7505,"
+            " section 3)",
         ),
         ("192.0.2.1.", "error: an MX must name a host, not the address 192.0.2.1"),
         (
@@ -147,8 +148,8 @@ def test_an_exchange_that_gets_no_mail(exchange: str, expected: str) -> None:
 
 def test_an_exchange_named_like_a_node() -> None:
     assert findings(MX + TWO_SERVERS, nodes=("MX1", "other")) == [
-        "warning: mx1.example.com. is named like the node mx1: an MX host name should cover all"
-        " nodes, not just one"
+        "warning: mx1.example.com. is named like the node mx1: use an MX name that stands for the"
+        " whole cluster"
     ]
 
 
@@ -190,5 +191,5 @@ def test_delegations(records: str, expected: list[str]) -> None:
 def test_an_address_at_a_domain_of_its_own_gets_mail_only_without_mx() -> None:
     told = findings(TWO_SERVERS, profile=f"@ A 192.0.2.1\n{MX}{TWO_SERVERS}")
     assert told == [
-        "info: senders deliver mail to this A record at the apex only if the domain has no MX"
+        "info: this A record at the apex does not affect mail while the domain has an MX"
     ]

@@ -15,7 +15,10 @@ def told(text: str) -> list[str]:
     return [problem.message for problem in report.problems]
 
 
-TWICE = "means www.a.test.a.test.: keys are relative to the zone; add a final dot for a full name"
+TWICE = (
+    "this name becomes www.a.test.a.test. because the zone is appended: add a final dot to prevent"
+    " that"
+)
 MANY = "'www,ftp' is read as a single name: write a separate key for each name"
 
 
@@ -61,7 +64,7 @@ def test_a_target_is_the_name_of_a_host(records: str, message: str | None) -> No
         ("health: {helo: '[192.0.2.53]'}", []),
         (
             "zones: {a.test: {records: {www: {type: A, ttl: 1, value: 192.0.2.1}}}}",
-            ["1 means 'automatic' at Cloudflare, but here it is a TTL of one second"],
+            ["this TTL is one second: unlike Cloudflare, rrdns has no 'automatic' TTL"],
         ),
         (
             "audit: {spf_include: 'https://spf.b.test'}",

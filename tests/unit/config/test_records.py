@@ -49,9 +49,9 @@ def test_records_that_may_stand_together() -> None:
             "www is a host, so rrdns generates its address records: remove this CNAME",
         ),
         (((b"", CNAME),), (), "the apex has SOA and NS, so it cannot have a CNAME: use A and AAAA"),
-        (((WWW, CNAME), (WWW, TXT)), (), "www has other records, so it cannot have a CNAME, too"),
+        (((WWW, CNAME), (WWW, TXT)), (), "www has other records, so it cannot also have a CNAME"),
         (((WWW, DNAME), (BELOW, A)), (), "a.www A is below the DNAME of www, which hides it"),
-        (((WWW, DNAME), (WWW, NS)), (), "www has a DNAME, so it cannot be delegated, too"),
+        (((WWW, DNAME), (WWW, NS)), (), "www has a DNAME, so it cannot also be delegated"),
         (
             ((WWW, DNAME),),
             (BELOW,),

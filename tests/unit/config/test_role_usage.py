@@ -49,7 +49,7 @@ def test_every_role_has_a_host_and_every_host_its_addresses() -> None:
         (node("two", "x"), "no host uses the role x: the hosts use primary"),
         (
             node("two", "port"),
-            "no host uses the role port: health check settings belong under `health`",
+            "port is read as a role here: move this health check setting under `health`",
         ),
         (
             node("two", "primary", pool="defualt"),
@@ -81,6 +81,6 @@ def test_nodes_without_an_address_for_a_role() -> None:
     nodes = [node("one", "primary"), *others, *beyond]
     hosts = "{a: {role: primary}, b: {role: primary}}"
     assert findings(nodes, hosts, a="one/primary", b="one/primary") == [
-        "warning: two, three, four and 1 more: no address for the role primary, so a.test.,"
-        " b.test. cannot use these nodes"
+        "warning: two, three, four and 1 more: these nodes have no address for the role primary,"
+        " so a.test., b.test. cannot use them"
     ]

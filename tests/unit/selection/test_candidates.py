@@ -38,7 +38,7 @@ def test_a_full_node_stays_only_if_most_others_are_busy(states, wanted):
 def test_a_full_node_is_marked_and_explained():
     first = ipv4("f b b").choices[0]
     assert first.is_full
-    assert first.why == "full (421), returned because the other nodes are under load, too"
+    assert first.why == "full (421), returned because the other nodes are also under load"
 
 
 @pytest.mark.parametrize(

@@ -247,8 +247,8 @@ def test_addresses_that_a_renamed_node_returns_to_dns_are_reported() -> None:
     )
     held: Overrides = {("server1", None): WHOLE, ("server2", None): WHOLE}
     assert next(released(held, old, new)) == (
-        f"overrides: {address} is back in DNS, since the override of server1 no longer matches it;"
-        " to take it out again, run rrdns node down renamed"
+        f"overrides: {address} is back in DNS because it no longer belongs to server1, which has"
+        " an override. To take the address out again, run rrdns node down renamed"
     )
     assert list(released(held, old, old)) == []
     fine: Overrides = {("server1", None): PRIMARY}

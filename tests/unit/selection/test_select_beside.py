@@ -96,9 +96,9 @@ def test_why_the_fallback_stands_in_or_does_not() -> None:
     assert [(choice.selected, choice.why) for choice in (*found.choices, *found.stand_ins)] == [
         (True, "healthy"),
         (True, "down, returned because too few are healthy (fail open)"),
-        (False, "healthy, but too few addresses are healthy: it is not used as a fallback"),
+        (False, "healthy, but too few addresses are healthy: the fallback host is not used"),
         (False, "down"),
-        (False, "healthy, but too few addresses are healthy: it is not used as a fallback"),
+        (False, "healthy, but too few addresses are healthy: the fallback host is not used"),
     ]
 
 
