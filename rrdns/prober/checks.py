@@ -216,7 +216,10 @@ class Checks:
         """Publish new verdicts while the event loop hangs; called in the watchdog thread."""
         healths = self.healths()
         if healths != (self._published_late or self._healths):
-            _log.error("event=late: the main event loop hangs, so health results bypass it")
+            _log.error(
+                "event=late: the main event loop hangs; the watchdog thread now applies health"
+                " check results to DNS"
+            )
             self._published_late = healths
             self.on_late()
 

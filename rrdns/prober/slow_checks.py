@@ -41,7 +41,9 @@ _MIN_GAP_SECONDS: Final = 10.0
 # too, the node stays up and its timeout is multiplied by _PATIENCE.
 _COMPARED_NODES: Final = 3
 _PATIENCE: Final = 5
-_SLOW_TEXT: Final = "other nodes are slow too: check the DNS block lists and shared scanners"
+_SLOW_TEXT: Final = (
+    "other nodes are slow too: check whether a DNS block list or a shared scanner is slow"
+)
 
 
 class SlowChecks:

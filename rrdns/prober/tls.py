@@ -57,7 +57,7 @@ class TlsDialogue:
         """Process bytes received from the peer; return the events in order."""
         self._octets += len(data)
         if self._octets > (MAX_BYTES if self.is_secured else MAX_HANDSHAKE_BYTES):
-            return self._dialogue.tls_failed("the node sent more data than a TLS session needs")
+            return self._dialogue.tls_failed("the node sent too much data over TLS")
         self._incoming.write(data)
         return self._go_on()
 

@@ -87,5 +87,8 @@ class LogWriter(logging.Handler):
 
 
 def _dropped_record(lines: int) -> logging.LogRecord:
-    message = "event=log_dropped lines=%d: nobody read the log, or its disk was full"
+    message = (
+        "event=log_dropped lines=%d: log lines were lost because the log reader stalled or the"
+        " disk was full"
+    )
     return logging.LogRecord("rrdns", logging.WARNING, __file__, 0, message, (lines,), None)

@@ -93,7 +93,7 @@ def _find(name: str) -> pwd.struct_passwd:
             f" useradd --system --no-create-home {name}"
         ) from None
     if user.pw_uid == 0:
-        raise StartError("server.user is root: name an ordinary user, or set it to null")
+        raise StartError("server.user is root: set it to an ordinary user or to null")
     return user
 
 

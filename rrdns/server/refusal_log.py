@@ -20,7 +20,7 @@ _WORDS = {
     "notauth": "there is no such zone here",
     "udp": "zones are transferred over TCP only",
     "busy": "too many zone transfers are in progress",
-    "withheld": "the zone is signed, and its key is missing",
+    "withheld": "the zone's DNSSEC key is missing",
     "expired": "the zone was never received from its primary, or it has expired",
     "formerr": "the request is malformed",
     "badkey": "the TSIG key's name or algorithm is not configured here",

@@ -77,7 +77,8 @@ class TargetConditions(Component):
         had, has = ({key for key, one in each.items() if one.is_damped} for each in (before, after))
         for key in has - had:
             _log.warning(
-                "event=target_damped %s: it is flapping, and must pass its checks for a while",
+                "event=target_damped %s: the address is flapping; it counts as healthy again once"
+                " it has passed its checks for a while",
                 describe_key(key),
             )
         for key in had - has:

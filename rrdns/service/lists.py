@@ -183,7 +183,7 @@ class DomainLists(Component):
             if name in self.held_files:
                 state = SourceState(good_at=self._held_since, held_back=self.held_files[name])
             if name == API and self.left_out:
-                why = "a configured zone has the same name, or the profile was removed"
+                why = "the domain is also configured as a zone, or its profile was removed"
                 state = replace(state, odd=self.left_out, first_odd=why)
             found[name] = replace(state, domains=len(domains))
         return found

@@ -141,9 +141,8 @@ class OperatorOverrides(Component):
         """Log a warning for each override whose node or role is not in this configuration."""
         for place in idle(self.current, config):
             _log.warning(
-                "event=override_idle %s: the configuration has no such node or role; the override"
-                " applies again if that is added back; to clear the override, run rrdns node auto"
-                " %s",
+                "event=override_idle %s: this override has no effect while its node or role is"
+                " missing from the configuration. To clear the override, run rrdns node auto %s",
                 _described(place),
                 place_text(place),
             )

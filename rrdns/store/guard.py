@@ -218,7 +218,10 @@ class Guard:
     def _unreadable_message(self) -> str:
         start = f"cannot read {self.path} ({self.read_error})"
         if self._at_stake is None:
-            return f"{start}: rrdns renames and rebuilds it, if the directory is writable"
+            return (
+                f"{start}: no action is needed if the directory is writable; rrdns then renames"
+                " the file and builds a new one"
+            )
         return (
             f"{start}, which holds {self._at_stake}: repair or restore the file, or remove it to"
             " continue without its content; no restart is needed"

@@ -60,7 +60,9 @@ class ListFiles:
         An unreadable file is reported. The API's list is the only one that cannot be fetched again.
         """
         at_stake = (
-            "the domains added through the API (some may not be served)" if source == API else None
+            "the domains added through the API (some of these domains may not be served now)"
+            if source == API
+            else None
         )
         return self.guard(source).load(lambda: self._read(source), at_stake=at_stake)
 

@@ -47,7 +47,7 @@ class OverrideFile:
         """
         overrides = guard(self.path).load(
             lambda: read_json(self.path, _overrides),
-            at_stake="the overrides (drained nodes may be back in the answers)",
+            at_stake="the overrides (meanwhile, drained nodes may be back in rotation)",
             log_event="event=overrides_unreadable",
         )
         return overrides or {}

@@ -25,7 +25,9 @@ def open_directory(directory: str | None) -> Path | None:
         return None
     path = Path(directory)
     if (error := write_error(path)) is not None:
-        advice = "create it, writable by this user, or set it to null to save no state"
+        advice = (
+            "create the directory and let this user write to it, or set it to null to save no state"
+        )
         message = f"cannot write to server.state_directory {path}: {error.strerror}; {advice}"
         if (
             isinstance(error, FileNotFoundError | PermissionError)

@@ -157,7 +157,10 @@ class _Pages:
             return text_reply("".join(f"{each.message}\n" for each in damaged), status=503)
         if self._backend.ready:
             return text_reply("ok\n")
-        text = "not serving yet, or a domain list has never loaded: see rrdns status\n"
+        text = (
+            "not ready: the server is not answering queries yet, or a domain list has never been"
+            " loaded; see rrdns status\n"
+        )
         return text_reply(text, status=503)
 
     async def status(self, _: Request) -> Reply:

@@ -39,6 +39,6 @@ CERTIFICATE_FAMILIES = (
     Family("rrdns_probe_ssl_cert_lifetime_seconds", "gauge",
            "Total validity period of the certificate that expires first.", TARGET, _lifetimes),
     Family("rrdns_probe_ssl_cert_info", "info",
-           "The TLS version of the last probe, and the first names of the certificate.",
+           "The TLS version of the last probe, and the first few host names in the certificate.",
            (*TARGET, "version", "names"), _names),
 )  # fmt: skip

@@ -79,7 +79,7 @@ def _is_reserve(entry: Document) -> bool:
 def _without_working_nodes(entries: Sequence[Document], returned: Sequence[Document]) -> str:
     total = _count(entries)
     if any(_failed_only_by(each, "unfiltered") for each in returned):
-        return "Mail is accepted, but not filtered: no node refuses the test messages"
+        return "Mail is accepted, but not filtered: no node refuses the spam or virus test messages"
     if any(_state(each) == "unknown" for each in returned):
         return "Cannot tell whether mail flows: no address in the answers has passed a check"
     if returned and all(map(_is_connect_timeout, returned)):

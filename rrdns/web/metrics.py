@@ -189,7 +189,7 @@ FAMILIES: tuple[Family, ...] = (
            "DNS responses, including those dropped by rate limiting.",
            ("proto", "rcode"), lambda scrape: scrape.view.traffic.responses.items()),
     Family("rrdns_dns_outside_responses_total", "counter",
-           "DNS responses other than REFUSED, excluding those to monitoring queries from rrdns"
+           "DNS responses, not counting REFUSED or replies to monitoring queries from rrdns"
            " servers.",
            (), single(lambda view: view.traffic.outside)),
     Family("rrdns_dns_dropped_total", "counter", "DNS messages that got no reply.",
@@ -210,7 +210,7 @@ FAMILIES: tuple[Family, ...] = (
     Family("rrdns_tcp_connections", "gauge", "Open DNS connections over TCP.",
            (), single(lambda view: view.traffic.tcp_connections)),
     Family("rrdns_node_healthy", "gauge",
-           "Whether an address counts as healthy, by override or else by its health checks.",
+           "Whether an address counts as healthy. An override takes precedence over checks.",
            TARGET, _node_healthy),
     Family("rrdns_node_in_rotation", "gauge",
            "Whether an address is in the DNS answers of any MX host.",

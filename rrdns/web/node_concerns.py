@@ -187,8 +187,8 @@ def seen_elsewhere(document: Document) -> Iterator[Concern]:
         if found:
             names, address = abridged(sorted(found), SHOWN), server["address"]
             text = (
-                f"{names} cannot be checked from this server, and the peer {address} leaves it out"
-                " of its answers"
+                f"{names} may be down: it cannot be checked from this server, and the peer"
+                f" {address} leaves it out of its answers"
             )
             yield Concern(Level.CRITICAL, text)
 
@@ -218,7 +218,10 @@ def blocked(nodes: Sequence[Document]) -> Iterator[Concern]:
     }
     silent = [name for name, own in families.items() if own and all(map(_is_lost, own))]
     if nodes and all(map(_is_lost, nodes)):
-        text = "if other machines reach the nodes, a firewall blocks port 25 from this server"
+        text = (
+            "test port 25 of a node from another machine: if that works, a firewall blocks port"
+            " 25 from this server"
+        )
         yield Concern(Level.CRITICAL, text)
     elif silent and len(families[silent[0]]) > 1:
         text = f"no node is reachable over {silent[0]}: check this machine's firewall"

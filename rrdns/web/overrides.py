@@ -73,8 +73,8 @@ def done_entry(done: OverrideResult) -> dict[str, Any]:
     if done.not_shared is not None:
         warnings.insert(
             0,
-            "applied on this server only; the other members get it once etcd accepts it:"
-            f" {done.not_shared}",
+            "applied on this server only; the other cluster members get the override once it can"
+            f" be written to etcd: {done.not_shared}",
         )
     return {
         "ok": True,

@@ -125,8 +125,8 @@ class Cluster(NamedTuple):
             )
         for name, since in self.left.items():
             yield (
-                f"{name} has been missing since {utc(since)}: it is down, or cannot reach etcd and"
-                " uses only its own health checks"
+                f"{name} has been missing from the cluster since {utc(since)}: either that server"
+                " is down, or it cannot reach etcd and uses only its own health checks"
             )
         if strangers := ", ".join(self._strangers()):
             yield (

@@ -168,7 +168,8 @@ def test_problems_of_two_name_servers_raise_alerts(tmp_path: Path) -> None:
             wait_for_mail(f"{ours} cannot check any node")
             filters["filter2"].kill()
             expected = (
-                f"filter2 cannot be checked from this server, and the peer {theirs} leaves it out"
+                "filter2 may be down: it cannot be checked from this server, and the peer"
+                f" {theirs} leaves it out"
                 " of its answers"
             )
             wait_until(

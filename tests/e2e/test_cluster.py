@@ -159,9 +159,9 @@ def test_without_etcd_each_goes_on_alone_also_after_a_restart(made: Cluster) -> 
         wait_until(lambda: made.cluster("ns1")["alone"], 60, "ns1 is alone")
         assert made.members["ns1"].code("/healthz") == 200
         done = _order(made, "ns1", "down")
-        assert "the other members get it once etcd accepts it" in done["warnings"][0]
+        assert "get the override once it can be written to etcd" in done["warnings"][0]
         shown = rrdns("status", "-c", str(made.path("ns1"))).stdout
-        assert "cluster: this server is alone: it has used only its own health checks" in shown
+        assert "cluster: this server is alone: etcd does not accept its votes" in shown
         made.stop()
         made.start()
         assert list(made.members["ns1"].overrides()) == ["server2"]

@@ -114,7 +114,7 @@ def test_a_file_that_the_user_cannot_read_is_reported_at_once(directory: Path) -
     ("user", "said"),
     [
         ("no-such-user", "there is no user no-such-user (server.user): create it with"),
-        ("root", "server.user is root: name an ordinary user"),
+        ("root", "server.user is root: set it to an ordinary user"),
     ],
 )
 def test_a_user_that_cannot_be_is_refused(directory: Path, user: str, said: str) -> None:

@@ -259,7 +259,9 @@ def _holder(config: Config, name: str) -> Holder:
     profile = config.domains.get(holder) if isinstance(holder, bytes) else None
     if profile is not None and holder not in config.zones:
         shared = f"the key of the profile {profile.name} signs all its domains"
-        raise click.UsageError(f"{shared}: remove the DS of {name} before you move the domain")
+        raise click.UsageError(
+            f"{shared}: have the registrar remove the DS of {name} before you move the domain"
+        )
     return holder
 
 

@@ -84,7 +84,10 @@ def _unused_domain_keys(path: str, config: Config, key_files: KeyDirectory) -> I
         shared = KeyFileName(owner_of(profile.name), key_name.algorithm, key_name.tag)
         if profile.name in config.signed and shared not in files.values():
             text = f"the key of the profile {profile.name} signs this domain"
-            text = f"{key_files.path / stem}: {text}: remove the old key's DS, or validation fails"
+            text = (
+                f"{key_files.path / stem}: this key is unused, because {text}. Remove the unused"
+                " key's DS at the parent, or validation fails"
+            )
             yield Problem(path, 1, 1, "dnssec.keys", text, Severity.WARNING)
 
 

@@ -40,8 +40,8 @@ def read_settings(
             is_long = "expire" in signed.soa.model_fields_set and signed.soa.expire > model.refresh
             if signed.dnssec and root.transfers.secondaries and is_long:
                 message = (
-                    "if this server is down for this long, secondaries serve expired signatures:"
-                    " set this value no higher than dnssec.refresh"
+                    "set this value no higher than dnssec.refresh; otherwise secondaries serve"
+                    " expired signatures during a long outage of this server"
                 )
                 report.warning(report.at(section, key, "soa", "expire"), message)
     return DnssecSettings(
@@ -66,8 +66,8 @@ def lint_signatures(
         holder = each.path[1] if each.apex is None else each.apex
         if holder in signed and each.contents.soa.expire_seconds > settings.refresh_seconds:
             message = (
-                "soa.expire is longer than dnssec.refresh: if this server stays down, secondaries"
-                " serve expired signatures, which resolvers reject, until the zone expires"
+                "soa.expire is longer than dnssec.refresh, so secondaries can serve expired"
+                " signatures during a long outage of this server. Resolvers reject such answers"
             )
             report.warning(report.at(*each.path, "soa", "expire"), message)
 

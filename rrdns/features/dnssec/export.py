@@ -55,7 +55,7 @@ def steps(zone: str, directory: str, keys: Sequence[Key]) -> dict[str, list[str]
         knot += [f"keymgr {shlex.quote(zone)} set {key.tag} ksk=yes zsk=yes" for key in keys]
     single = " and single-type-signing: on" if are_single else ""
     kinds = {key.file_stem: "ksk" if key.is_entry_point else "zsk" for key in keys}
-    policy = f"a dnssec-policy for {algorithm} without a lifetime, such as default"
+    policy = f"a dnssec-policy with an unlimited {algorithm} key, such as the policy `default`"
     if len(keys) > 1 or keys[0].algorithm != ECDSAP256SHA256:
         # BIND's default policy has one ECDSA P-256 key, and would replace any other keys.
         each = "".join(
@@ -65,7 +65,7 @@ def steps(zone: str, directory: str, keys: Sequence[Key]) -> dict[str, list[str]
         policy = f"a dnssec-policy with keys {{{each} }};"
     return {
         "BIND": [
-            f"# into the zone's key-directory, and readable for BIND: {escaped(directory)}/K*",
+            f"# copy to the zone's key-directory, and let BIND read: {escaped(directory)}/K*",
             f"# in named.conf: {policy}",
         ],
         "Knot": [*knot, f"# in its policy: algorithm: {algorithm}{single}"],

@@ -94,7 +94,10 @@ def first_keys(
             continue
         line, doubts = "event=key_made zone=%s key=%d file=%s", unreachable_warning(holder, each)
         if silent.get(holder):
-            doubts = f"{silent[holder]} did not answer; if it signs this zone, use its key instead"
+            doubts = (
+                f"{silent[holder]} did not answer, so its keys are unknown. If that server already"
+                " signs this zone, replace the new key here with that server's key"
+            )
         key, doubts = keys[holder][0], None if like else doubts
         _log.log(
             logging.WARNING if doubts else logging.INFO,
@@ -212,8 +215,8 @@ def unreachable_warning(holder: Holder, found: PeerKeyQuery) -> str | None:
         return None
     names = ", ".join(to_text(name).removesuffix(".") for name in found.unknown)
     return (
-        f"the addresses of {names} are unknown here, so their keys cannot be checked. All name"
-        f" servers of {holder_text(holder)} need the same key: list them in peers.servers"
+        f"cannot check the keys on {names}: no address is known. Add the addresses to"
+        f" peers.servers, because all name servers of {holder_text(holder)} need the same key"
     )
 
 
@@ -234,8 +237,8 @@ def key_mismatch_message(
             )
         if old := theirs & ended:
             return (
-                f"{server.address} has the key {tag_of(min(old))} of {name}, which is retired here:"
-                " copy the key files to that server, and reload it"
+                f"{server.address} has the key {tag_of(min(old))} of {name}, which is retired"
+                " here: copy this server's key files to that server, and reload there"
             )
         if ours & theirs:
             return _partial_mismatch_message(
@@ -246,8 +249,8 @@ def key_mismatch_message(
         tag = tag_of(rdata)
         if ours:
             return (
-                f"{server.address} signs {name} with another key ({tag}): copy the key files of"
-                " one server to the other, and remove those of the other key there"
+                f"{server.address} signs {name} with another key ({tag}): choose one of the two"
+                " keys, copy its files to both servers, and remove the files of the other key"
             )
         where = _missing(config, holder, rdata[3], tag)
         return f"{server.address} signs {name} with the key {tag}, {where}{_IF_LOST}"

@@ -230,7 +230,9 @@ class KeyDirectory:
             other = read_private(KeyFileName(key.owner, key.algorithm, key.tag), start_of(private))
             if other.private != key.private:
                 text = f"another key has the same tag ({key.tag}), and so the same file name"
-                message = f"{private}: {text}: roll one of them over on the old server first"
+                message = (
+                    f"{private}: {text}. Roll over one of the two keys on the old server first"
+                )
                 raise KeyFileError(message)
         texts = {"private": key.private_text(), "key": key.public_text()}
         if state is not None:

@@ -213,7 +213,7 @@ def check_gone(apex: Name, keys: Sequence[Key], parent: Parent, now: int) -> Non
     if old or (parent.rdatas and phase(keys, now) is Phase.WITHDRAWING):
         which = f"the DS of the old key {old[0]}" if old else "a DS"
         raise UnsafeError(
-            f"the parent still has {which}: rrdns continues automatically once that is gone"
+            f"the parent still has {which}: rrdns continues automatically once that DS is removed"
         )
 
 

@@ -21,7 +21,7 @@ class SignedFile:
         """
         signed = guard(self.path).load(
             lambda: memory.read_memory(self.path.read_bytes()),
-            at_stake="the list of signed zones (zones without a key stay unsigned)",
+            at_stake="the list of signed zones (meanwhile, zones without a key stay unsigned)",
             log_event="event=signed_zones_unreadable",
         )
         return signed or frozenset()

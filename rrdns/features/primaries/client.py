@@ -217,5 +217,5 @@ def _checked(message: bytes, chain: Chain | None) -> bytes:
             " clock match on both servers"
         )
     else:
-        text = f"a message is not signed with the key {key}, or was changed"
+        text = f"a message from the primary has no valid signature of the TSIG key {key}"
     raise TransferError(Fault.KEY, text)

@@ -109,7 +109,7 @@ def _zones(
             bad.append((item, refused[name]))
         elif name in good or any(name in domains for domains in others):
             shown = to_text(name).removesuffix(".")
-            bad.append((item, f"{shown} is also listed elsewhere: keep one of the two"))
+            bad.append((item, f"{shown} is also listed elsewhere: remove one of the two entries"))
         else:
             good[name] = None
     for item, message in bad:

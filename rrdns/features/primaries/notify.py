@@ -42,7 +42,7 @@ def why_ignored(name: Name, snapshot: Snapshot) -> str:
             shown = ", ".join(each.address for each in feed.primaries)
             return (
                 f"the zone's primaries are {shown}: add the sender's address to `primaries`, or"
-                " have it sign NOTIFY with their TSIG key"
+                " have the sender sign NOTIFY with a primary's TSIG key"
             )
     return (
         "this zone is not transferred from any primary: check `names` and `catalog` under `domains`"

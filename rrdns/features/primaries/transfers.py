@@ -283,7 +283,9 @@ class PrimaryTransfer:
             for step in self._steps:
                 rrsets = None if rrsets is None else apply(rrsets, step.removed, step.added)
             if rrsets is None:
-                raise _invalid("the changes do not apply to the local version")
+                raise _invalid(
+                    "the incremental transfer (IXFR) does not match the local copy of the zone"
+                )
         else:
             rrsets = {
                 key: RRset(key[1], ttl_seconds, tuple(rdatas))

@@ -124,7 +124,7 @@ TLS_ANIMALS = [
            (Reason.TIMEOUT, "tls", None, None), SHORT),
     Animal("old TLS only", secured(old_context), tls("tls", ANY), STARTTLS),
     Animal("a huge chain", secured(lambda: long_context(80)),
-           tls("tls", "the node sent more data than a TLS session needs"), STARTTLS),
+           tls("tls", "the node sent too much data over TLS"), STARTTLS),
     Animal("wants a certificate in TLS 1.2",
            secured(lambda: context(version=TLS12, asks_for_certificate=True)), tls("tls", ANY),
            STARTTLS),
@@ -152,5 +152,5 @@ TLS_ANIMALS = [
     Animal("a huge reply inside", secured(context, b"250-" + b"x" * 96 + b"\r\n" * 2**14),
            (Reason.PROTOCOL, "ehlo", None, ""), STARTTLS),
     Animal("an endless reply inside, octet by octet", one_by_one,
-           tls("ehlo", "the node sent more data than a TLS session needs"), STARTTLS),
+           tls("ehlo", "the node sent too much data over TLS"), STARTTLS),
 ]  # fmt: skip

@@ -15,7 +15,7 @@ from rrdns.process.privileges import become
 def test_a_user_that_is_missing_or_root_is_refused() -> None:
     with pytest.raises(StartError, match="there is no user nobody-here"):
         become("nobody-here", directories=(), readable=())
-    with pytest.raises(StartError, match="is root: name an ordinary user"):
+    with pytest.raises(StartError, match="is root: set it to an ordinary user"):
         become("root", directories=(), readable=())
 
 

@@ -43,7 +43,8 @@ async def test_metrics_are_text_by_default_and_openmetrics_when_requested() -> N
         (
             "/readyz",
             {"ready": False},
-            "not serving yet, or a domain list has never loaded: see rrdns status\n",
+            "not ready: the server is not answering queries yet, or a domain list has never been"
+            " loaded; see rrdns status\n",
         ),
     ],
 )

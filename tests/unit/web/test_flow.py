@@ -43,7 +43,7 @@ def drained(number, **changes):
         ([node(1, "down", "busy"), node(1, "unknown", "local", address="2001:db8::1")],
          "Cannot tell whether mail flows: no address in the answers has passed a check"),
         ([node(1, "down", "unfiltered")],
-         "Mail is accepted, but not filtered: no node refuses the test messages"),
+         "Mail is accepted, but not filtered: no node refuses the spam or virus test messages"),
         ([node(1, "down", "busy", full=True)],
          "Mail flows slowly: every node that responds is overloaded"),
     ],

@@ -93,7 +93,8 @@ def order(reason: str = "") -> dict[str, Any]:
                 (CRITICAL, "filter1 is down since 15:50 UTC (10m): timeout while connecting"),
                 (
                     CRITICAL,
-                    "if other machines reach the nodes, a firewall blocks port 25 from this server",
+                    "test port 25 of a node from another machine: if that works,"
+                    " a firewall blocks port 25 from this server",
                 ),
             ],
         ),
@@ -246,7 +247,8 @@ def test_the_peers_view_of_nodes_that_cannot_be_checked_here() -> None:
     }
     assert [each.text for each in headline(document, NOW).concerns] == [
         "blind",
-        "filter1 cannot be checked from this server, and the peer 203.0.113.53 leaves it out of"
+        "filter1 may be down: it cannot be checked from this server, and the peer"
+        " 203.0.113.53 leaves it out of"
         " its answers",
     ]
     # In a cluster, the peers' votes decide the state of a node that this server cannot check.

@@ -78,7 +78,8 @@ def test_missing_members_and_differing_targets_are_reported() -> None:
     other = {key._replace(address="192.0.2.99"): Verdict.UP}
     view = _view(votes={**votes, "ns3": other, "ns4": {}}, left={"ns5": 1_700_000_000.0})
     assert status(view)["cluster"]["troubles"] == [
-        "ns5 has been missing since 2023-11-14 22:13:20 UTC: it is down, or cannot reach etcd and"
+        "ns5 has been missing from the cluster since 2023-11-14 22:13:20 UTC: either that server"
+        " is down, or it cannot reach etcd and"
         " uses only its own health checks",
         "this server has no health check in common with ns3: give all servers of a"
         " cluster the same configuration, and each cluster its own cluster.prefix",

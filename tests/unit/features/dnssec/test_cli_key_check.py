@@ -78,7 +78,7 @@ def test_a_domain_of_a_profile_has_no_key_of_its_own(
     text = config_path.read_text().replace("  default:\n", "  default:\n    dnssec: true\n")
     config_path.write_text(f"{text}dnssec: {{keys: keys}}\n")
     said = "the key of the profile default signs"
-    assert f"{key.file_stem}: {said} this domain" in rrdns("check-config").stderr
+    assert f"{key.file_stem}: this key is unused, because {said}" in rrdns("check-config").stderr
     file = str(directory.path / f"{key.file_stem}.private")
     done = rrdns("dnssec", "import", "customer.test", file)
     assert (done.exit_code, said in done.stderr) == (2, True)

@@ -42,7 +42,7 @@ def test_a_zone_that_outlives_its_signatures_is_reported(
     zone = f"    soa: {{expire: {expire}}}\n    hosts:"
     path.write_text(path.read_text().replace("    hosts:", zone) + transfers)
     told = " ".join(map(str, load(path).problems))
-    assert ("zones.example.com.soa.expire: if this server is down" in told) is warned
+    assert ("zones.example.com.soa.expire: set this value no higher" in told) is warned
 
 
 def test_defaults_and_settings(tmp_path: Path) -> None:

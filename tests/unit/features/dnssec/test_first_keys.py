@@ -97,7 +97,7 @@ def test_a_server_that_is_silent_holds_up_nothing_for_long(
     assert isinstance(refusals[ZONE], UndecidedError)
     keys, _ = first_keys(config, directory, [ZONE], 5, is_start=False)
     assert keys
-    assert "127.0.0.1 did not answer; if it signs this zone, use its key instead" in caplog.text
+    assert "127.0.0.1 did not answer, so its keys are unknown" in caplog.text
 
 
 def test_a_key_is_generated_with_a_warning_if_peers_have_no_address(
@@ -105,7 +105,7 @@ def test_a_key_is_generated_with_a_warning_if_peers_have_no_address(
 ) -> None:
     config = configured(tmp_path, "ns1: 127.0.0.9, ns2.example.net.: []")
     assert first_keys(config, KeyDirectory(tmp_path / "keys"), [ZONE], 5, is_start=True)[0]
-    assert "the addresses of ns2.example.net are unknown here" in caplog.text
+    assert "keys on ns2.example.net: no address is known" in caplog.text
 
 
 def test_a_profile_gets_its_key_with_its_first_domain(tmp_path: Path, other: FakeResolver) -> None:
@@ -146,7 +146,7 @@ def test_a_server_with_another_key_than_ours_is_reported(tmp_path: Path) -> None
     )
     both = {config.server.listen[0]: frozenset({KEY.dnskey, gone.dnskey})}
     has = key_mismatch_message(config, ZONE, both, [KEY, gone]) or ""
-    assert "which is retired here: copy the key files to that server" in has
+    assert "which is retired here: copy this server's key files to that server" in has
     lacks = key_mismatch_message(config, ZONE, seen, [KEY, leaving]) or ""
     assert f"at 127.0.0.9, the key {leaving.tag} of example.com is retired: copy" in lacks
     unsigned = (

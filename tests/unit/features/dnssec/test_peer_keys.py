@@ -82,4 +82,4 @@ async def test_peers_without_an_address_are_reported(tmp_path: Path) -> None:
         stage.path.write_text(text.replace("ns1: 198.51.100.53, ns2: 203.0.113.53", outside))
         rollovers = Rollovers(await stage.start(), stage.signing)
         (said,) = await rollovers.other_keys("example.com")
-        assert "All name servers of example.com need the same key" in said
+        assert "all name servers of example.com need the same key" in said

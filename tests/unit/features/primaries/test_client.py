@@ -62,7 +62,7 @@ async def test_the_first_primary_that_answers_well_counts() -> None:
         assert (found.version.serial, found.kind) == (9, "axfr")
         # The error reports one primary's old serial, not that the other primary is unreachable.
         good.answers = WHOLE
-        with pytest.raises(TransferError, match="serial 7 is older than 9"):
+        with pytest.raises(TransferError, match="7 is older than the local serial 9"):
             await fetch(
                 APEX, [Primary("127.0.0.1", 1), good.at()], found.version, PrimarySettings()
             )
@@ -129,7 +129,7 @@ async def test_an_older_serial_is_the_owner_s_wish_only_if_all_have_it() -> None
             ([one.at(), other.at()], 7),
             ([one.at(), Primary("127.0.0.1", 1)], None),
         ):
-            with pytest.raises(TransferError, match="serial 7 is older than 9") as caught:
+            with pytest.raises(TransferError, match="7 is older than the local serial 9") as caught:
                 await fetch(APEX, primaries, known, PrimarySettings())
             assert caught.value.serial == serial
 
@@ -171,8 +171,8 @@ async def test_a_signed_stream_is_one_chain() -> None:
     found = await _fetched(signed(*texts), KEY)
     assert found.version is not None
     for keys, why in (
-        ({0: None}, "is not signed with the key panel"),
-        ({1: OTHER}, "is not signed with the key panel"),
+        ({0: None}, "no valid signature of the TSIG key panel"),
+        ({1: OTHER}, "no valid signature of the TSIG key panel"),
         ({2: None}, "the last message of the transfer is not signed"),
     ):
         fault, text = await _fault(signed(*texts, keys=keys), KEY)

@@ -93,7 +93,7 @@ def test_names_and_catalogs_have_primaries(tmp_path: Path) -> None:
         ),
         (
             "names: [a.test, a.test], primaries: {address: 192.0.2.1}",
-            "a.test is also listed elsewhere: keep one of the two",
+            "a.test is also listed elsewhere: remove one of the two entries",
         ),
         (
             "profile: missing, names: [a.test], primaries: {address: 192.0.2.1}",

@@ -111,7 +111,7 @@ async def test_an_invalid_transfer_changes_nothing_and_is_reported(
         "is of class 3, not IN": signed([*start, 'www.shop.test. 60 CH TXT "x"'], [eight]),
         "over 10 records: see transfers.max_records": signed(start, *many),
         "the transfer took over 1 s": signed(start, None),
-        "not signed with the key panel": signed(start, [_www(8)], [eight], keys={1: OTHER}),
+        "signature of the TSIG key panel": signed(start, [_www(8)], [eight], keys={1: OTHER}),
         "serial 3 is older than the local serial 7": signed([soa(3), NS], [soa(3)]),
     }
     async with scripted(signed([seven, NS, _www(7)], [seven])) as primary:

@@ -183,8 +183,8 @@ def test_an_invalid_response_is_refused() -> None:
         (message(soa(4), ident=8), "not a response to the query"),
         (message(question="bank.test."), "answers another question"),
         (message(), "the answer is empty"),
-        (good[:-3], "ends inside of a record"),
-        (good[: 12 + len(APEX) + 4 + 5], "ends inside of a record"),
+        (good[:-3], "ends in the middle of a record"),
+        (good[: 12 + len(APEX) + 4 + 5], "ends in the middle of a record"),
         (good[: 12 + len(APEX) + 4], "no valid owner name"),
     ):
         assert why in fault_of(incoming(), wire)[1]
