@@ -134,9 +134,10 @@ groups:
             {{ $labels.node }}/{{ $labels.role }} ({{ $labels.address }}) has never refused a test
             spam or virus
           description: >-
-            The transaction check cannot tell whether this node filters mail. Its filter may be
-            broken, or may exempt the check. If the node filters only after accepting mail, remove
-            `samples` for it and use the agent instead.
+            The transaction check cannot tell whether this node filters mail. Check whether its
+            filter is broken, or lets mail from rrdns through unscanned. If the node scans mail only
+            after accepting it, remove its `samples` setting and monitor the filter with the rrdns
+            agent.
           runbook: docs/alerts.md#alerts-about-nodes
 
       - alert: RrdnsCheckWarning
@@ -152,8 +153,8 @@ groups:
             {{ $labels.node }}/{{ $labels.role }} ({{ $labels.address }}): the {{ $labels.check }}
             check reports a warning: {{ $labels.warning }}
           description: >-
-            A warning removes no node from DNS, but {{ $labels.instance }} may miss a failure while
-            it lasts. `rrdns status` shows the details.
+            The warning does not remove the node from DNS. Until its cause is fixed, {{
+            $labels.instance }} may not notice if the node fails. `rrdns status` shows the details.
           runbook: docs/alerts.md#alerts-about-nodes
 
       - alert: RrdnsAgentDrainForgotten
@@ -174,9 +175,10 @@ groups:
         annotations:
           summary: "{{ $labels.host }} ({{ $labels.family }}) has no healthy address of its own"
           description: >-
-            The host returns its fallback's addresses, or fails open and returns unhealthy ones.
-            IPv4 fails open even while IPv6 is healthy. Until this ends, legitimate senders move on
-            to the next MX, so filters should not penalize them for skipping the primary MX.
+            This MX host now resolves to the addresses of its fallback host, or to unhealthy
+            addresses (it fails open). Healthy IPv6 addresses do not prevent this for IPv4. Until
+            the host recovers, legitimate senders may move on to the next MX. Suspend any filter
+            rules that penalize senders for skipping the primary MX.
           runbook: docs/operations.md#all-nodes-are-down
 
       - alert: RrdnsFailOpen
@@ -186,11 +188,11 @@ groups:
         annotations:
           summary: "{{ $labels.host }} ({{ $labels.family }}) is failing open"
           description: >-
-            Too few addresses are healthy, so the host returns addresses that fail their checks.
-            While another host is healthy it returns only a few addresses, so that senders move on
-            to that MX. Drained addresses are returned only if nothing else is left. IPv4 fails open
-            even while IPv6 is healthy. Either the nodes are down or {{ $labels.instance }} cannot
-            reach them: `rrdns status` shows the reason for each.
+            Too few addresses are healthy, so rrdns returns addresses that fail their checks. If
+            another MX host is healthy, rrdns returns only a few failed addresses, so that senders
+            soon try that host. Drained addresses are returned only if nothing else is left. Healthy
+            IPv6 addresses do not prevent this for IPv4. Either the nodes are down or {{
+            $labels.instance }} cannot reach them: `rrdns status` shows the reason for each.
           runbook: docs/operations.md#all-nodes-are-down
 
       - alert: RrdnsBlind
@@ -224,8 +226,8 @@ groups:
         annotations:
           summary: "{{ $labels.address }} has not been checked for {{ $value | humanizeDuration }}"
           description: >-
-            The health check results on {{ $labels.instance }} are stale. A result that is older
-            than all its timeouts counts as unknown, and unknown counts as healthy.
+            The health check results on {{ $labels.instance }} are stale. rrdns treats an address
+            without a recent result as healthy, so a failed node may stay in DNS.
           runbook: docs/operations.md#the-checks-do-not-work
 
       - alert: RrdnsChecksLocalTrouble
@@ -237,8 +239,9 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot send some of its checks"
           description: >-
-            The error is local: no route, no file descriptors, or an outbound firewall rule. It
-            removes no node from DNS, but failures of the affected nodes go unnoticed.
+            Check that server's routes, open-file limit and outbound firewall rules. No node is
+            removed from DNS because of this error, but the server cannot detect a failure of the
+            affected nodes.
           runbook: docs/operations.md#the-checks-do-not-work
 
       - alert: RrdnsChecksVoid
@@ -259,9 +262,9 @@ groups:
         annotations:
           summary: "The configuration on {{ $labels.instance }} was refused, or only partly applied"
           description: >-
-            The previous configuration stays active; if the only errors are bad lines in domain
-            files, those lines are skipped. `rrdns check-config` lists all errors with their
-            positions.
+            If the only errors are bad lines in domain files, rrdns skipped those lines and applied
+            the rest. Otherwise the previous configuration stays active. `rrdns check-config` lists
+            all errors with their positions.
           runbook: docs/operations.md#a-reload-is-refused
 
       - alert: RrdnsDomainsGone
@@ -319,8 +322,9 @@ groups:
         annotations:
           summary: "{{ $value }} zones from {{ $labels.source }} have expired"
           description: >-
-            {{ $labels.instance }} still serves their mail records, but no others, such as those of
-            websites. `rrdns status` there shows why the zone transfers fail.
+            {{ $labels.instance }} still serves the mail records of these zones. Their other
+            records, such as website addresses, are no longer served. `rrdns status` there shows why
+            the zone transfers fail.
           runbook: docs/whole-zones.md#zones-from-a-primary
 
       - alert: RrdnsZonesWaiting
@@ -330,8 +334,8 @@ groups:
         annotations:
           summary: "{{ $value }} zones from {{ $labels.source }} have never been transferred"
           description: >-
-            {{ $labels.instance }} serves only their mail records. `rrdns status` there shows why
-            the zone transfers fail.
+            {{ $labels.instance }} serves only the mail records of these zones. `rrdns status` there
+            shows why the zone transfers fail.
           runbook: docs/whole-zones.md#zones-from-a-primary
 
       - alert: RrdnsZonesLate
@@ -343,8 +347,8 @@ groups:
           summary: >-
             {{ $value }} zones from {{ $labels.source }} cannot be refreshed from their primary
           description: >-
-            {{ $labels.instance }} serves their last good versions until they expire. `rrdns status`
-            there shows why the refresh fails.
+            {{ $labels.instance }} serves the last good version of each zone until that zone
+            expires. `rrdns status` there shows why the refresh fails.
           runbook: docs/whole-zones.md#zones-from-a-primary
 
       - alert: RrdnsConfigStale
@@ -365,8 +369,8 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot read the state file {{ $labels.file }}"
           description: >-
-            The domains, overrides or keys in it may be missing from the answers. The file is not
-            overwritten: repair it, restore it or remove it. `rrdns status` shows the error.
+            The domains, overrides or keys stored in this file may not be in effect. rrdns will not
+            overwrite the file. Repair it, restore it or remove it. `rrdns status` shows the error.
           runbook: docs/state.md#files-that-cannot-be-rebuilt
 
       - alert: RrdnsStateFileProblem
@@ -435,8 +439,9 @@ groups:
         annotations:
           summary: "The secondary {{ $labels.secondary }} is behind in {{ $value }} zones"
           description: >-
-            It may return nodes that are down. `rrdns status` on {{ $labels.instance }} shows its
-            last zone transfer; the secondary's own log shows why transfers fail.
+            The secondary may still return the addresses of failed nodes. `rrdns status` on {{
+            $labels.instance }} shows its last zone transfer; the secondary's own log shows why
+            transfers fail.
           runbook: docs/secondaries.md#when-a-secondary-is-behind
 
       - alert: RrdnsNotifyUnanswered
@@ -461,8 +466,8 @@ groups:
             The name server {{ $labels.server }} gives different answers from {{ $labels.instance
             }}: {{ $labels.about }}
           description: >-
-            An override, a reload or a key may be missing on one of them: `rrdns compare` on {{
-            $labels.instance }} shows what differs.
+            One of the two servers may have missed an override or a reload, or may lack a key.
+            `rrdns compare` on {{ $labels.instance }} shows what differs.
           runbook: docs/other-servers.md#what-goes-wrong
 
       - alert: RrdnsOtherServerSilent
@@ -574,7 +579,8 @@ groups:
             The certificate of {{ $labels.node }} ({{ $labels.address }}) is not valid for {{
             $labels.host }}
           description: >-
-            rrdns removed the address from that host. `rrdns probe {{ $labels.node }}` shows why.
+            rrdns no longer returns the node's address for this MX host. `rrdns probe {{
+            $labels.node }}` shows why.
           runbook: docs/mx-records.md#tls
 
       - alert: RrdnsTlsaMismatch
