@@ -252,7 +252,7 @@ def test_tables_that_no_compiler_makes_are_refused() -> None:
             replace(TABLE, names=Shards.of({MX1: Node({b"\0\1\0\3": entry}, None)})),
             "not of class IN",
         ),
-        (replace(TABLE, snapshot=replace(SNAPSHOT, cookie_secrets=(b"x",))), "16 octets"),
+        (replace(TABLE, snapshot=replace(SNAPSHOT, cookie_secrets=(b"x",))), "16 bytes"),
     ):
         with pytest.raises(ValueError, match=complaint):
             native(table)

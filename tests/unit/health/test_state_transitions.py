@@ -11,11 +11,11 @@ def test_the_documented_table_matches_the_code() -> None:
 def test_the_table_has_every_state() -> None:
     names = [line.split("**")[1] for line in table().splitlines()[2:]]
     assert sorted(names) == [
+        "added by a reload",
+        "added by a reload, 1 failure",
         "down",
         "down, 1 success",
         "down, 2 successes",
-        "added by a reload",
-        "added by a reload, 1 failure",
         "unknown",
         "unknown, 1 failure",
         "up",

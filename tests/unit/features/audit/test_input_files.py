@@ -79,8 +79,8 @@ def test_a_heading_is_reported_and_the_rest_is_read():
 @pytest.mark.parametrize(
     ("text", "kind"),
     [
-        ("1;customer.test\n2;shop.test\n", "column 2 has names"),
-        ("- customer.test\n- shop.test\n", "column 2 has names"),
+        ("1;customer.test\n2;shop.test\n", "column 2 has the domains"),
+        ("- customer.test\n- shop.test\n", "column 2 has the domains"),
         ("customer.test, shop.test, mail.test\n", "all names are on one line"),
         ('["customer.test"]', "this is JSON"),
     ],

@@ -115,7 +115,7 @@ def test_a_password_in_an_address_is_a_warning(tmp_path: Path) -> None:
         ('url: {url: "https://p.example", path: "[*]"}', "url.path: path requires format: json"),
         ("command: {run: []}", "command.run: name a program to run"),
         ('command: {run: [""]}', "command.run: name a program to run"),
-        ("api: false", "domains[0]: this item has no domain: give it names, file, zone_files, "),
+        ("api: false", "domains[0]: this item has no source of domains: set names, file, "),
     ],
 )
 def test_mistakes(tmp_path: Path, item: str, said: str) -> None:
