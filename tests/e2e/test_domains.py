@@ -208,5 +208,5 @@ def test_a_configuration_that_lost_its_zones_is_refused(path: Path) -> None:
         path.write_text(whole)
         done = rrdns("-c", str(path), "reload")
         assert done.returncode == 1
-        assert "domains: 100 of 100 domains are gone; if that is meant" in done.stderr
+        assert "domains: 100 of 100 domains are gone; if that is intended" in done.stderr
         assert rrdns("-c", str(path), "reload", "--accept").returncode == 0

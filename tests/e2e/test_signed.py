@@ -73,7 +73,7 @@ def test_delv_validates_every_kind_of_answer(tmp_path: Path, executor: str) -> N
             [*RRDNS, "-c", str(path), "dnssec", "roll", "example.com"],
             capture_output=True, text=True, check=True,
         )  # fmt: skip
-        assert "the new key is offered to the parent" in rolled.stdout
+        assert "the new DS can be submitted" in rolled.stdout
         for zone, questions in QUESTIONS.items():
             stem = zone if zone == "example.com" else "default.profile"
             _check_zone(tmp_path, port, zone)

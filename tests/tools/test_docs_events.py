@@ -12,8 +12,8 @@ def test_every_event_of_the_log_is_documented() -> None:
     # The names of the `override_*` events are assembled at run time, so collect them separately.
     events.discard("override_")
     owner = (ROOT / "rrdns/service/overrides.py").read_text()
-    told = re.findall(r'_tell\("(\w+)"|"(\w+)" if place in held else "(\w+)"', owner)
-    events |= {f"override_{word}" for words in told for word in words if word}
+    pairs = re.findall(r'_log_override\("(\w+)"|"(\w+)" if place in held else "(\w+)"', owner)
+    events |= {f"override_{word}" for words in pairs for word in words if word}
     page = (ROOT / "docs/log.md").read_text()
     table = page.partition("| event | when |")[2]
     cells = re.findall(r"^\| (`[^|]+`) \|", table, re.MULTILINE)

@@ -46,7 +46,8 @@ async def test_an_override_that_takes_the_last_node_out_warns(stage: Stage) -> N
         done = await put(stage, "server1/primary", None)
         assert done.changes == ()
         assert done.warnings == (
-            "server1/primary stays down, as the whole node is: rrdns node auto server1",
+            "server1/primary stays down because the whole node is overridden:"
+            " run rrdns node auto server1",
         )
         assert (await put(stage, "*", None)).warnings == ()
 

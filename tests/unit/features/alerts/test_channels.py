@@ -370,7 +370,9 @@ async def test_mail_leaves_by_smtp_where_the_program_cannot_work(
                 PartialDeliveryError, match=r"were accepted: typo1, typo2: 550 5.1.1 unknown user$"
             ):
                 await Mail(["root", "typo1", "typo2"]).send(MESSAGE)
-            with pytest.raises(HookError, match=r"accept it: typo: 550 5.1.1 unknown user$"):
+            with pytest.raises(
+                HookError, match=r"accept the message: typo: 550 5.1.1 unknown user$"
+            ):
                 await Mail(["typo"]).send(MESSAGE)
         else:
             with pytest.raises(
