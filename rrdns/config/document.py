@@ -29,8 +29,7 @@ _VALUE_CHARACTERS = 100
 # Characters that YAML forbids. libyaml rejects them too, but with a less helpful message.
 _UNPRINTABLE = re.compile("[\0-\x08\v\f\x0e-\x1f\x7f-\x84\x86-\x9f\ud800-\udfff\ufffe\uffff]")
 _COMMENT = re.compile("#.*")
-# A list item or a key in block style. A line after a comma or a bracket continues flow style.
-_BLOCK_ITEM = re.compile(r"\n *+- ")
+# A key in block style. A line that follows a comma or a bracket continues flow style instead.
 _BLOCK_KEY = re.compile(r'\n(?<![,{[]\n) *+(?:- )?[\w."\'*-]++:(?=\s)')
 _TAG = "tag:yaml.org,2002:"
 _SCALARS = frozenset({"str", "int", "float", "bool", "null", "timestamp", "value"})
@@ -189,8 +188,9 @@ def _estimated_values(text: str) -> int:
     # A colon precedes each value. In flow style, a comma or a bracket precedes each key or item.
     values = text.count(": ") + text.count(":\n") + text.count('":') - text.count('": ')
     in_flow_style = sum(map(text.count, ",[{")) - text.count("[]") - text.count("{}")
-    in_block_style = sum(1 for each in (_BLOCK_ITEM, _BLOCK_KEY) for _ in each.finditer(text))
-    return values + in_flow_style + in_block_style
+    count = values + in_flow_style + text.count("- ")
+    # Counting the keys in block style is the slow part, so skip it if the limit is exceeded anyway.
+    return count if count > MAX_VALUES else count + len(_BLOCK_KEY.findall(text))
 
 
 def _exceeded_limit(file: str, text: str) -> Problem | None:
