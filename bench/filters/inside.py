@@ -99,7 +99,8 @@ def exclusion(setup: Setup, before: Outcome, after: Outcome, early: Iterable[str
     if not before.works:
         return f"the node did not work at the start: {before.text}"
     if after.works == setup.broken:
-        return f"the node should be {'broken' if setup.broken else 'working'}: {after.text}"
+        intended = "broken" if setup.broken else "working"
+        return f"the node was meant to be {intended}, but the test result was '{after.text}'"
     if setup.broken and (names := ", ".join(early)):
         return f"removed before it broke, by {names}"
     return None

@@ -65,6 +65,15 @@ EXPLANATIONS: Mapping[str, str] = {
     "signed.rrdns/rrdns without DO": _SIGNED,
     "signed.rrdns/nsd": _SIGNED,
     "signed.rrdns/knot": _SIGNED,
+    "probes.scrape_seconds": (
+        "The scrape runs on the same core as the health checks, which already use most of it (see "
+        "the core usage in the table). prometheus_client formats each sample in Python, and gets "
+        "only a part of that core."
+    ),
+    "together.core": (
+        "Most of this is the cost of the health checks, which depends on the speed of the core. "
+        "The table shows that the single server, which does not use etcd, needs almost as much."
+    ),
     "signeddomains.seconds": (
         "rrdns limits background signing to a fixed share of one core, so the time depends "
         "directly on the speed of that core. Until a domain's turn comes, its answers are signed "

@@ -40,9 +40,21 @@ def test_a_broken_node_must_stay_out_and_a_working_node_must_stay_in(absent, as_
     [
         ("rspamd-dead", WORKS, FAILS, [], None),
         ("rspamd-dead", FAILS, FAILS, [], "the node did not work at the start: deferred (451)"),
-        ("rspamd-dead", WORKS, WORKS, [], "the node should be broken: delivered and filtered"),
+        (
+            "rspamd-dead",
+            WORKS,
+            WORKS,
+            [],
+            "the node was meant to be broken, but the test result was 'delivered and filtered'",
+        ),
         ("rspamd-dead", WORKS, FAILS, ["rrdns"], "removed before it broke, by rrdns"),
-        ("rspamd", WORKS, FAILS, [], "the node should be working: deferred (451)"),
+        (
+            "rspamd",
+            WORKS,
+            FAILS,
+            [],
+            "the node was meant to be working, but the test result was 'deferred (451)'",
+        ),
         ("rspamd", WORKS, WORKS, ["rrdns"], None),
     ],
 )
