@@ -354,4 +354,7 @@ def _entry(
     wire = wires[0]
     rotates = rotor if variants else -1
     counts = answer_counts(variants)
+    if counts:
+        # The sampled reply may have any of the sizes. Store the first, as `turned_entry` does.
+        wire = wire[:6] + counts[0].to_bytes(2, "big") + wire[8:]
     return Entry(tally(rrtype, wire[3]), heads_of(wire), bodies, rotates, answer_counts=counts)
