@@ -49,7 +49,7 @@ class InvalidValue:
 
 
 Tree = Any
-"""A parsed YAML value: None | Scalar | Broken | list[Tree] | dict[str, Tree]."""
+"""A parsed YAML value: None | Scalar | InvalidValue | list[Tree] | dict[str, Tree]."""
 
 
 class Document:

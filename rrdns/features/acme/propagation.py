@@ -182,8 +182,8 @@ class Propagation:
             return None
         reply = await _query(server, host)
         if reply is None and not must_respond:
-            # No reply is not an error: the name server may be unreachable from here, for example if
-            # it is this server's own public address behind NAT.
+            # `run` decides later whether the missing reply is an error, because this address may be
+            # our own public address behind NAT.
             self._ignored.add(server)
             return None
         if reply is not None and not reply[2] & _AUTHORITATIVE:
