@@ -26,7 +26,7 @@ groups:
             The fast health check from {{ $labels.instance }} fails. The address is out of DNS
             unless its host is failing open. `rrdns probe {{ $labels.node }}` shows the SMTP
             dialogue.
-          runbook: docs/operations.md#a-node-is-down
+          runbook: docs/troubleshooting.md#a-node-is-down
 
       - alert: RrdnsNodeRefusesMail
         expr: >-
@@ -42,7 +42,7 @@ groups:
           description: >-
             The node sends its SMTP greeting, but the transaction check gets an error reply. Look
             for a dead filter or a full disk. `rrdns probe {{ $labels.node }}` shows the reply.
-          runbook: docs/alerts.md#alerts-about-nodes
+          runbook: docs/troubleshooting.md#a-node-is-down
 
       - alert: RrdnsNodeStalls
         expr: >-
@@ -60,7 +60,7 @@ groups:
           description: >-
             The node sends its SMTP greeting, but the transaction check times out. Look for a filter
             or virus scanner that hangs. `rrdns probe {{ $labels.node }}` shows the step.
-          runbook: docs/alerts.md#alerts-about-nodes
+          runbook: docs/troubleshooting.md#a-node-is-down
 
       - alert: RrdnsNodeNotFiltering
         expr: >-
@@ -76,7 +76,7 @@ groups:
           description: >-
             The node accepted a test spam or test virus that it used to refuse. It is out of DNS
             unless its host is failing open. Look for a dead filter that the mail server bypasses.
-          runbook: docs/alerts.md#alerts-about-nodes
+          runbook: docs/troubleshooting.md#a-node-is-down
 
       - alert: RrdnsNodeCheckFailed
         expr: >-
@@ -94,7 +94,7 @@ groups:
           description: >-
             The address is out of DNS unless its host is failing open. `rrdns probe {{ $labels.node
             }}` shows the result of each check.
-          runbook: docs/alerts.md#alerts-about-nodes
+          runbook: docs/troubleshooting.md#a-node-is-down
 
       - alert: RrdnsUnfilteredMail
         expr: >-
@@ -110,7 +110,7 @@ groups:
             The node accepted a test spam or test virus that it used to refuse, and `unfiltered:
             alert` keeps it in DNS. Repair its filter, or take it out with `rrdns node down {{
             $labels.node }}`.
-          runbook: docs/alerts.md#alerts-about-nodes
+          runbook: docs/troubleshooting.md#a-check-has-a-warning
 
       - alert: RrdnsNodeFlapping
         expr: >-
@@ -123,7 +123,7 @@ groups:
           description: >-
             The node keeps failing soon after it recovers. Look for a crash loop, overload or packet
             loss. `rrdns status` shows whether flap damping holds it out of DNS, and until when.
-          runbook: docs/alerts.md#alerts-about-nodes
+          runbook: docs/troubleshooting.md#a-node-is-down
 
       - alert: RrdnsSampleNeverRefused
         expr: rrdns_check_warning{warning="never_refused"} == 1
@@ -138,7 +138,7 @@ groups:
             filter is broken, or lets mail from rrdns through unscanned. If the node scans mail only
             after accepting it, remove its `samples` setting and monitor the filter with the rrdns
             agent.
-          runbook: docs/alerts.md#alerts-about-nodes
+          runbook: docs/troubleshooting.md#a-check-has-a-warning
 
       - alert: RrdnsCheckWarning
         expr: >-
@@ -155,7 +155,7 @@ groups:
           description: >-
             The warning does not remove the node from DNS. Until its cause is fixed, {{
             $labels.instance }} may not notice if the node fails. `rrdns status` shows the details.
-          runbook: docs/alerts.md#alerts-about-nodes
+          runbook: docs/troubleshooting.md#a-check-has-a-warning
 
       - alert: RrdnsAgentDrainForgotten
         expr: rrdns_check_failed{reason="agent_drain"} == 1
@@ -166,7 +166,7 @@ groups:
             {{ $labels.node }}/{{ $labels.role }} ({{ $labels.address }}) has been drained by its
             agent for a day
           description: "If the maintenance is over, remove the agent's drain file on the node."
-          runbook: docs/alerts.md#alerts-about-nodes
+          runbook: docs/agent.md#drain-a-node
 
       - alert: RrdnsHostDegraded
         expr: rrdns_host_degraded == 1
@@ -179,7 +179,7 @@ groups:
             addresses (it fails open). Healthy IPv6 addresses do not prevent this for IPv4. Until
             the host recovers, legitimate senders may move on to the next MX. Suspend any filter
             rules that penalize senders for skipping the primary MX.
-          runbook: docs/operations.md#all-nodes-are-down
+          runbook: docs/troubleshooting.md#most-or-all-nodes-are-down
 
       - alert: RrdnsFailOpen
         expr: rrdns_host_failopen == 1
@@ -193,7 +193,7 @@ groups:
             soon try that host. Drained addresses are returned only if nothing else is left. Healthy
             IPv6 addresses do not prevent this for IPv4. Either the nodes are down or {{
             $labels.instance }} cannot reach them: `rrdns status` shows the reason for each.
-          runbook: docs/operations.md#all-nodes-are-down
+          runbook: docs/troubleshooting.md#most-or-all-nodes-are-down
 
       - alert: RrdnsBlind
         expr: rrdns_checks_blind == 1
@@ -205,7 +205,7 @@ groups:
             The cause is on that server: its firewall, routes or open-file limit. Run `rrdns status`
             there to see the error. Until it is fixed, that server cannot remove a failed node from
             DNS.
-          runbook: docs/operations.md#the-checks-do-not-work
+          runbook: docs/troubleshooting.md#the-checks-do-not-work
 
       - alert: RrdnsOverrideForgotten
         expr: rrdns_node_override == 1
@@ -228,7 +228,7 @@ groups:
           description: >-
             The health check results on {{ $labels.instance }} are stale. rrdns treats an address
             without a recent result as healthy, so a failed node may stay in DNS.
-          runbook: docs/operations.md#the-checks-do-not-work
+          runbook: docs/troubleshooting.md#the-checks-do-not-work
 
       - alert: RrdnsChecksLocalTrouble
         expr: >-
@@ -242,7 +242,7 @@ groups:
             Check that server's routes, open-file limit and outbound firewall rules. No node is
             removed from DNS because of this error, but the server cannot detect a failure of the
             affected nodes.
-          runbook: docs/operations.md#the-checks-do-not-work
+          runbook: docs/troubleshooting.md#the-checks-do-not-work
 
       - alert: RrdnsChecksVoid
         expr: increase(rrdns_probes_void_total[10m]) > 50
@@ -253,7 +253,7 @@ groups:
           description: >-
             The health check process is stalling, so rrdns discards results that the stalls may have
             distorted.
-          runbook: docs/operations.md#the-checks-do-not-work
+          runbook: docs/troubleshooting.md#the-checks-do-not-work
 
       - alert: RrdnsReloadFailed
         expr: rrdns_config_last_reload_successful == 0
@@ -265,7 +265,7 @@ groups:
             If the only errors are bad lines in domain files, rrdns skipped those lines and applied
             the rest. Otherwise the previous configuration stays active. `rrdns check-config` lists
             all errors with their positions.
-          runbook: docs/operations.md#a-reload-is-refused
+          runbook: docs/troubleshooting.md#a-change-has-no-effect
 
       - alert: RrdnsDomainsGone
         expr: >-
@@ -360,7 +360,7 @@ groups:
           description: >-
             The configuration on disk is invalid, so the last accepted one is in use. Fix the errors
             that `rrdns check-config` lists, then run `rrdns reload`.
-          runbook: docs/operations.md#a-reload-is-refused
+          runbook: docs/troubleshooting.md#a-change-has-no-effect
 
       - alert: RrdnsStateFileUnreadable
         expr: rrdns_state_file_problem{problem="unreadable"} == 1
@@ -371,7 +371,7 @@ groups:
           description: >-
             The domains, overrides or keys stored in this file may not be in effect. rrdns will not
             overwrite the file. Repair it, restore it or remove it. `rrdns status` shows the error.
-          runbook: docs/state.md#files-that-cannot-be-rebuilt
+          runbook: docs/troubleshooting.md#a-state-file-is-damaged
 
       - alert: RrdnsStateFileProblem
         expr: rrdns_state_file_problem{problem!="unreadable"} == 1
@@ -383,7 +383,7 @@ groups:
             `unwritable` means that the last write failed, so a restart would lose changes.
             `set_aside` means that rrdns renamed a damaged file and rebuilds its content. `rrdns
             status` gives the remedy.
-          runbook: docs/state.md
+          runbook: docs/troubleshooting.md#a-state-file-is-damaged
 
       - alert: RrdnsCertificateExpiring
         expr: >-
@@ -397,7 +397,7 @@ groups:
             {{ $labels.node }} ({{ $labels.address }}): its certificate expires in {{ $value |
             humanizeDuration }}
           description: "Renew the TLS certificate on that node."
-          runbook: docs/mx-records.md#a-certificate-is-about-to-expire
+          runbook: docs/certificates.md#a-certificate-is-about-to-expire
 
       - alert: RrdnsRateLimiting
         expr: sum by (instance) (rate(rrdns_rate_limited_total[5m])) > 10
@@ -409,7 +409,7 @@ groups:
           description: >-
             A client is repeating the same query, or source addresses are being spoofed. Add your
             own monitoring and load tests to limits.exempt.
-          runbook: docs/operations.md#rate-limiting-is-active
+          runbook: docs/troubleshooting.md#queries-are-dropped
 
       - alert: RrdnsNothingAnswered
         expr: sum by (instance) (rate(rrdns_dns_outside_responses_total[5m])) == 0
@@ -420,7 +420,7 @@ groups:
           description: >-
             No queries are arriving: check the delegation in the parent zone and the firewall (port
             53, UDP and TCP). Queries for names that are not served here do not count.
-          runbook: docs/operations.md#no-queries-arrive
+          runbook: docs/troubleshooting.md#the-delegation-is-broken
 
       - alert: RrdnsDelegationBroken
         expr: rrdns_delegation_problem == 1
@@ -430,7 +430,7 @@ groups:
           description: >-
             Senders may be unable to resolve the MX names. `rrdns doctor` describes each finding and
             its remedy.
-          runbook: docs/doctor.md#findings
+          runbook: docs/troubleshooting.md#the-delegation-is-broken
 
       - alert: RrdnsSecondaryBehind
         expr: rrdns_secondary_behind > 0
@@ -581,7 +581,7 @@ groups:
           description: >-
             rrdns no longer returns the node's address for this MX host. `rrdns probe {{
             $labels.node }}` shows why.
-          runbook: docs/mx-records.md#tls
+          runbook: docs/certificates.md#check-the-certificates
 
       - alert: RrdnsTlsaMismatch
         expr: rrdns_tlsa_state{state="mismatch"} == 1
@@ -603,4 +603,4 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot be scraped"
           description: "rrdns is down, or Prometheus cannot reach the address in server.http."
-          runbook: docs/operations.md#the-server-is-down
+          runbook: docs/troubleshooting.md#rrdns-does-not-start

@@ -35,4 +35,4 @@ tests:
             exp_annotations:
               summary: "server1/primary (192.0.2.11) has been drained by its agent for a day"
               description: "If the maintenance is over, remove the agent's drain file on the node."
-              runbook: docs/alerts.md#alerts-about-nodes
+              runbook: docs/agent.md#drain-a-node

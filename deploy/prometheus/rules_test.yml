@@ -18,7 +18,7 @@ tests:
             exp_annotations:
               summary: "The delegation of mx1.example.com is broken: not-delegated"
               description: "Senders may be unable to resolve the MX names. `rrdns doctor` describes each finding and its remedy."
-              runbook: docs/doctor.md#findings
+              runbook: docs/troubleshooting.md#the-delegation-is-broken
 
   - name: a node that is down, and one that an operator took out
     interval: 1m
@@ -38,7 +38,7 @@ tests:
             exp_annotations:
               summary: "server1/primary (192.0.2.11) takes no mail"
               description: "The fast health check from ns1:9353 fails. The address is out of DNS unless its host is failing open. `rrdns probe server1` shows the SMTP dialogue."
-              runbook: docs/operations.md#a-node-is-down
+              runbook: docs/troubleshooting.md#a-node-is-down
 
   - name: a host without healthy addresses
     interval: 1m
@@ -56,7 +56,7 @@ tests:
             exp_annotations:
               summary: "mx1.example.com. (ipv4) has no healthy address of its own"
               description: "This MX host now resolves to the addresses of its fallback host, or to unhealthy addresses (it fails open). Healthy IPv6 addresses do not prevent this for IPv4. Until the host recovers, legitimate senders may move on to the next MX. Suspend any filter rules that penalize senders for skipping the primary MX."
-              runbook: docs/operations.md#all-nodes-are-down
+              runbook: docs/troubleshooting.md#most-or-all-nodes-are-down
       - {eval_time: 3m, alertname: RrdnsFailOpen, exp_alerts: []}
       - eval_time: 5m
         alertname: RrdnsFailOpen
@@ -65,7 +65,7 @@ tests:
             exp_annotations:
               summary: "mx1.example.com. (ipv4) is failing open"
               description: "Too few addresses are healthy, so rrdns returns addresses that fail their checks. If another MX host is healthy, rrdns returns only a few failed addresses, so that senders soon try that host. Drained addresses are returned only if nothing else is left. Healthy IPv6 addresses do not prevent this for IPv4. Either the nodes are down or ns1:9353 cannot reach them: `rrdns status` shows the reason for each."
-              runbook: docs/operations.md#all-nodes-are-down
+              runbook: docs/troubleshooting.md#most-or-all-nodes-are-down
 
   - name: a server that cannot check
     interval: 1m
@@ -83,7 +83,7 @@ tests:
             exp_annotations:
               summary: "ns1:9353 cannot check any node"
               description: "The cause is on that server: its firewall, routes or open-file limit. Run `rrdns status` there to see the error. Until it is fixed, that server cannot remove a failed node from DNS."
-              runbook: docs/operations.md#the-checks-do-not-work
+              runbook: docs/troubleshooting.md#the-checks-do-not-work
       # The same problem must not raise a second alert.
       - {eval_time: 11m, alertname: RrdnsChecksLocalTrouble, exp_alerts: []}
 
@@ -103,7 +103,7 @@ tests:
             exp_annotations:
               summary: "192.0.2.11 has not been checked for 4m 0s"
               description: "The health check results on ns1:9353 are stale. rrdns treats an address without a recent result as healthy, so a failed node may stay in DNS."
-              runbook: docs/operations.md#the-checks-do-not-work
+              runbook: docs/troubleshooting.md#the-checks-do-not-work
 
   - name: trouble of this machine's own
     interval: 1m
@@ -123,7 +123,7 @@ tests:
             exp_annotations:
               summary: "ns1:9353 cannot send some of its checks"
               description: "Check that server's routes, open-file limit and outbound firewall rules. No node is removed from DNS because of this error, but the server cannot detect a failure of the affected nodes."
-              runbook: docs/operations.md#the-checks-do-not-work
+              runbook: docs/troubleshooting.md#the-checks-do-not-work
       - {eval_time: 2m, alertname: RrdnsChecksVoid, exp_alerts: []}
       - eval_time: 15m
         alertname: RrdnsChecksVoid
@@ -132,7 +132,7 @@ tests:
             exp_annotations:
               summary: "ns2:9353 is too busy to run health checks reliably"
               description: "The health check process is stalling, so rrdns discards results that the stalls may have distorted."
-              runbook: docs/operations.md#the-checks-do-not-work
+              runbook: docs/troubleshooting.md#the-checks-do-not-work
 
   - name: a configuration that was refused
     interval: 1m
@@ -148,7 +148,7 @@ tests:
             exp_annotations:
               summary: "The configuration on ns1:9353 was refused, or only partly applied"
               description: "If the only errors are bad lines in domain files, rrdns skipped those lines and applied the rest. Otherwise the previous configuration stays active. `rrdns check-config` lists all errors with their positions."
-              runbook: docs/operations.md#a-reload-is-refused
+              runbook: docs/troubleshooting.md#a-change-has-no-effect
 
   - name: domains that vanish, and a list that was kept from it
     interval: 5m
@@ -277,7 +277,7 @@ tests:
             exp_annotations:
               summary: "ns1:9353 started from an old configuration"
               description: "The configuration on disk is invalid, so the last accepted one is in use. Fix the errors that `rrdns check-config` lists, then run `rrdns reload`."
-              runbook: docs/operations.md#a-reload-is-refused
+              runbook: docs/troubleshooting.md#a-change-has-no-effect
 
   - name: certificates, one with 13 days left, one with 15, and two that are made for 6 days
     interval: 5m
@@ -303,12 +303,12 @@ tests:
             exp_annotations:
               summary: "server1 (192.0.2.11): its certificate expires in 13d 0h 0m 0s"
               description: "Renew the TLS certificate on that node."
-              runbook: docs/mx-records.md#a-certificate-is-about-to-expire
+              runbook: docs/certificates.md#a-certificate-is-about-to-expire
           - exp_labels: {severity: ticket, job: rrdns, instance: "ns1:9353", node: server4, role: primary, address: 192.0.2.41, port: "25"}
             exp_annotations:
               summary: "server4 (192.0.2.41): its certificate expires in 23h 0m 0s"
               description: "Renew the TLS certificate on that node."
-              runbook: docs/mx-records.md#a-certificate-is-about-to-expire
+              runbook: docs/certificates.md#a-certificate-is-about-to-expire
 
   - name: rate limiting
     interval: 1m
@@ -326,7 +326,7 @@ tests:
             exp_annotations:
               summary: "ns1:9353 is rate limiting 20 responses per second"
               description: "A client is repeating the same query, or source addresses are being spoofed. Add your own monitoring and load tests to limits.exempt."
-              runbook: docs/operations.md#rate-limiting-is-active
+              runbook: docs/troubleshooting.md#queries-are-dropped
 
   - name: silence
     interval: 1m
@@ -355,12 +355,12 @@ tests:
             exp_annotations:
               summary: "ns3:9353 has answered no query for ten minutes"
               description: "No queries are arriving: check the delegation in the parent zone and the firewall (port 53, UDP and TCP). Queries for names that are not served here do not count."
-              runbook: docs/operations.md#no-queries-arrive
+              runbook: docs/troubleshooting.md#the-delegation-is-broken
           - exp_labels: {severity: page, instance: "ns4:9353"}
             exp_annotations:
               summary: "ns4:9353 has answered no query for ten minutes"
               description: "No queries are arriving: check the delegation in the parent zone and the firewall (port 53, UDP and TCP). Queries for names that are not served here do not count."
-              runbook: docs/operations.md#no-queries-arrive
+              runbook: docs/troubleshooting.md#the-delegation-is-broken
       - eval_time: 35m
         alertname: RrdnsNothingAnswered
         exp_alerts:
@@ -368,7 +368,7 @@ tests:
             exp_annotations:
               summary: "ns1:9353 has answered no query for ten minutes"
               description: "No queries are arriving: check the delegation in the parent zone and the firewall (port 53, UDP and TCP). Queries for names that are not served here do not count."
-              runbook: docs/operations.md#no-queries-arrive
+              runbook: docs/troubleshooting.md#the-delegation-is-broken
       - {eval_time: 30m, alertname: RrdnsGone, exp_alerts: []}
       - eval_time: 35m
         alertname: RrdnsGone
@@ -377,7 +377,7 @@ tests:
             exp_annotations:
               summary: "ns1:9353 cannot be scraped"
               description: "rrdns is down, or Prometheus cannot reach the address in server.http."
-              runbook: docs/operations.md#the-server-is-down
+              runbook: docs/troubleshooting.md#rrdns-does-not-start
 
   - name: other name servers
     interval: 1m
@@ -532,7 +532,7 @@ tests:
             exp_annotations:
               summary: "The certificate of server1 (192.0.2.11) is not valid for mx2.example.com."
               description: "rrdns no longer returns the node's address for this MX host. `rrdns probe server1` shows why."
-              runbook: docs/mx-records.md#tls
+              runbook: docs/certificates.md#check-the-certificates
   - name: certificates and TLSA records
     interval: 1m
     input_series:
@@ -599,7 +599,7 @@ tests:
             exp_annotations:
               summary: "ns1:9353 cannot read the state file overrides.json"
               description: "The domains, overrides or keys stored in this file may not be in effect. rrdns will not overwrite the file. Repair it, restore it or remove it. `rrdns status` shows the error."
-              runbook: docs/state.md#files-that-cannot-be-rebuilt
+              runbook: docs/troubleshooting.md#a-state-file-is-damaged
       - {eval_time: 1m, alertname: RrdnsStateFileProblem, exp_alerts: []}
       - eval_time: 2m
         alertname: RrdnsStateFileProblem
@@ -608,7 +608,7 @@ tests:
             exp_annotations:
               summary: "State file serials.json on ns1:9353: unwritable"
               description: "`unwritable` means that the last write failed, so a restart would lose changes. `set_aside` means that rrdns renamed a damaged file and rebuilds its content. `rrdns status` gives the remedy."
-              runbook: docs/state.md
+              runbook: docs/troubleshooting.md#a-state-file-is-damaged
 
   - name: each failed check has its own alert
     interval: 1m
@@ -638,7 +638,7 @@ tests:
             exp_annotations:
               summary: "server1/primary (192.0.2.11) refuses mail"
               description: "The node sends its SMTP greeting, but the transaction check gets an error reply. Look for a dead filter or a full disk. `rrdns probe server1` shows the reply."
-              runbook: docs/alerts.md#alerts-about-nodes
+              runbook: docs/troubleshooting.md#a-node-is-down
       - {eval_time: 0m, alertname: RrdnsNodeStalls, exp_alerts: []}
       - eval_time: 3m
         alertname: RrdnsNodeStalls
@@ -647,7 +647,7 @@ tests:
             exp_annotations:
               summary: "server2/primary (192.0.2.21) stalls during a mail transaction"
               description: "The node sends its SMTP greeting, but the transaction check times out. Look for a filter or virus scanner that hangs. `rrdns probe server2` shows the step."
-              runbook: docs/alerts.md#alerts-about-nodes
+              runbook: docs/troubleshooting.md#a-node-is-down
       - {eval_time: 0m, alertname: RrdnsNodeNotFiltering, exp_alerts: []}
       - eval_time: 3m
         alertname: RrdnsNodeNotFiltering
@@ -656,7 +656,7 @@ tests:
             exp_annotations:
               summary: "server3/primary (192.0.2.31) does not filter"
               description: "The node accepted a test spam or test virus that it used to refuse. It is out of DNS unless its host is failing open. Look for a dead filter that the mail server bypasses."
-              runbook: docs/alerts.md#alerts-about-nodes
+              runbook: docs/troubleshooting.md#a-node-is-down
       - {eval_time: 0m, alertname: RrdnsNodeCheckFailed, exp_alerts: []}
       - eval_time: 3m
         alertname: RrdnsNodeCheckFailed
@@ -665,7 +665,7 @@ tests:
             exp_annotations:
               summary: "server4/primary (192.0.2.41) fails the agent check: agent_down"
               description: "The address is out of DNS unless its host is failing open. `rrdns probe server4` shows the result of each check."
-              runbook: docs/alerts.md#alerts-about-nodes
+              runbook: docs/troubleshooting.md#a-node-is-down
       - {eval_time: 3m, alertname: RrdnsNodeDown, exp_alerts: []}
 
   - name: a dead node raises one alert, a drained one none
@@ -697,7 +697,7 @@ tests:
             exp_annotations:
               summary: "server1/primary (192.0.2.11) takes no mail"
               description: "The fast health check from ns1:9353 fails. The address is out of DNS unless its host is failing open. `rrdns probe server1` shows the SMTP dialogue."
-              runbook: docs/operations.md#a-node-is-down
+              runbook: docs/troubleshooting.md#a-node-is-down
       - {eval_time: 3m, alertname: RrdnsNodeRefusesMail, exp_alerts: []}
       - {eval_time: 3m, alertname: RrdnsNodeCheckFailed, exp_alerts: []}
 
@@ -717,7 +717,7 @@ tests:
             exp_annotations:
               summary: "server1/primary (192.0.2.11) is flapping"
               description: "The node keeps failing soon after it recovers. Look for a crash loop, overload or packet loss. `rrdns status` shows whether flap damping holds it out of DNS, and until when."
-              runbook: docs/alerts.md#alerts-about-nodes
+              runbook: docs/troubleshooting.md#a-node-is-down
       - {eval_time: 3m, alertname: RrdnsNodeDown, exp_alerts: []}
 
   - name: warnings of checks
@@ -743,7 +743,7 @@ tests:
             exp_annotations:
               summary: "server1/primary (192.0.2.11) does not filter and still receives mail"
               description: "The node accepted a test spam or test virus that it used to refuse, and `unfiltered: alert` keeps it in DNS. Repair its filter, or take it out with `rrdns node down server1`."
-              runbook: docs/alerts.md#alerts-about-nodes
+              runbook: docs/troubleshooting.md#a-check-has-a-warning
       - {eval_time: 8m, alertname: RrdnsUnfilteredMail, exp_alerts: []}
       - {eval_time: 14m, alertname: RrdnsSampleNeverRefused, exp_alerts: []}
       - eval_time: 16m
@@ -753,7 +753,7 @@ tests:
             exp_annotations:
               summary: "server2/primary (192.0.2.21) has never refused a test spam or virus"
               description: "The transaction check cannot tell whether this node filters mail. Check whether its filter is broken, or lets mail from rrdns through unscanned. If the node scans mail only after accepting it, remove its `samples` setting and monitor the filter with the rrdns agent."
-              runbook: docs/alerts.md#alerts-about-nodes
+              runbook: docs/troubleshooting.md#a-check-has-a-warning
       - {eval_time: 14m, alertname: RrdnsCheckWarning, exp_alerts: []}
       - eval_time: 16m
         alertname: RrdnsCheckWarning
@@ -762,4 +762,4 @@ tests:
             exp_annotations:
               summary: "server3/primary (192.0.2.31): the agent check reports a warning: agent_unreachable"
               description: "The warning does not remove the node from DNS. Until its cause is fixed, ns1:9353 may not notice if the node fails. `rrdns status` shows the details."
-              runbook: docs/alerts.md#alerts-about-nodes
+              runbook: docs/troubleshooting.md#a-check-has-a-warning

@@ -1,4 +1,4 @@
-"""The JSON of `/api/v1/history`, and the text for its entries; see docs/history.md."""
+"""The JSON of `/api/v1/history`, and the text for its entries; see docs/api.md."""
 
 import time
 from collections.abc import Mapping

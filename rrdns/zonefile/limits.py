@@ -1,4 +1,4 @@
-"""The limits of a zone file, which docs/limits.md lists.
+"""The limits of a zone file, which docs/security.md lists.
 
 Parsing a million records takes most of a minute, and a short file can expand to many more. So a
 file's lines, records and characters are counted before any record is parsed. The counts include

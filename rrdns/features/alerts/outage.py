@@ -17,7 +17,7 @@ ADVICE: Final = (
     "Either the nodes are down or this server cannot reach them. `rrdns probe NODE` shows the SMTP"
     " dialogue, and `rrdns status` the addresses that DNS still returns."
 )
-RUNBOOK: Final = "docs/operations.md#all-nodes-are-down"
+RUNBOOK: Final = "docs/troubleshooting.md#most-or-all-nodes-are-down"
 
 
 def down_nodes(entries: Iterable[Mapping[str, Any]]) -> list[str]:

@@ -65,7 +65,7 @@ RULES: Final = (
         _NODE + " takes no mail",
         "The fast health check from {{ $labels.instance }} fails. The address is out of DNS unless"
         " its host is failing open. `rrdns probe {{ $labels.node }}` shows the SMTP dialogue.",
-        "operations.md#a-node-is-down", unsure=_STILL_DOWN, shared=True,
+        "troubleshooting.md#a-node-is-down", unsure=_STILL_DOWN, shared=True,
         remark="This alert covers only the fast check; the other checks have their own alerts.",
     ),
     Rule(
@@ -73,14 +73,14 @@ RULES: Final = (
         _NODE + " refuses mail",
         "The node sends its SMTP greeting, but the transaction check gets an error reply. Look for"
         " a dead filter or a full disk. `rrdns probe {{ $labels.node }}` shows the reply.",
-        "alerts.md#alerts-about-nodes", unsure=_STILL_DOWN, shared=True,
+        "troubleshooting.md#a-node-is-down", unsure=_STILL_DOWN, shared=True,
     ),
     Rule(
         "RrdnsNodeStalls", "ticket", "20s", _down_by('reason="stalls"'),
         _NODE + " stalls during a mail transaction",
         "The node sends its SMTP greeting, but the transaction check times out. Look for a filter"
         " or virus scanner that hangs. `rrdns probe {{ $labels.node }}` shows the step.",
-        "alerts.md#alerts-about-nodes", unsure=_STILL_DOWN, shared=True,
+        "troubleshooting.md#a-node-is-down", unsure=_STILL_DOWN, shared=True,
     ),
     Rule(
         "RrdnsNodeNotFiltering", "ticket", "20s", _down_by('reason="unfiltered"'),
@@ -88,7 +88,7 @@ RULES: Final = (
         "The node accepted a test spam or test virus that it used to refuse."
         " It is out of DNS unless its host is failing open. Look for a dead filter that the mail"
         " server bypasses.",
-        "alerts.md#alerts-about-nodes", unsure=_STILL_DOWN, shared=True,
+        "troubleshooting.md#a-node-is-down", unsure=_STILL_DOWN, shared=True,
     ),
     Rule(
         "RrdnsNodeCheckFailed", "ticket", "20s",
@@ -96,7 +96,7 @@ RULES: Final = (
         _NODE + " fails the {{ $labels.check }} check: {{ $labels.reason }}",
         "The address is out of DNS unless its host is failing open. `rrdns probe"
         " {{ $labels.node }}` shows the result of each check.",
-        "alerts.md#alerts-about-nodes", unsure=_STILL_DOWN, shared=True,
+        "troubleshooting.md#a-node-is-down", unsure=_STILL_DOWN, shared=True,
     ),
     Rule(
         "RrdnsUnfilteredMail", "page", "20s",
@@ -106,14 +106,14 @@ RULES: Final = (
         "The node accepted a test spam or test virus that it used to refuse,"
         " and `unfiltered: alert` keeps it in DNS. Repair its filter, or take it out with `rrdns"
         " node down {{ $labels.node }}`.",
-        "alerts.md#alerts-about-nodes", unsure=_STILL_DOWN, shared=True,
+        "troubleshooting.md#a-check-has-a-warning", unsure=_STILL_DOWN, shared=True,
     ),
     Rule(
         "RrdnsNodeFlapping", "ticket", "0s", f"rrdns_node_flapping == 1 {_NOT_DRAINED}",
         _NODE + " is flapping",
         "The node keeps failing soon after it recovers. Look for a crash loop, overload or packet"
         " loss. `rrdns status` shows whether flap damping holds it out of DNS, and until when.",
-        "alerts.md#alerts-about-nodes", unsure=_UNCHECKED, shared=True,
+        "troubleshooting.md#a-node-is-down", unsure=_UNCHECKED, shared=True,
     ),
     Rule(
         "RrdnsSampleNeverRefused", "ticket", "15m",
@@ -123,7 +123,7 @@ RULES: Final = (
         " filter is broken, or lets mail from rrdns through unscanned. If the node scans mail only"
         " after accepting it, remove its `samples` setting and monitor the filter with the rrdns"
         " agent.",
-        "alerts.md#alerts-about-nodes", shared=True,
+        "troubleshooting.md#a-check-has-a-warning", shared=True,
     ),
     Rule(
         "RrdnsCheckWarning", "ticket", "15m",
@@ -133,13 +133,13 @@ RULES: Final = (
         "The warning does not remove the node from DNS. Until its cause is fixed,"
         " {{ $labels.instance }} may not notice if the node fails. `rrdns status` shows the"
         " details.",
-        "alerts.md#alerts-about-nodes",
+        "troubleshooting.md#a-check-has-a-warning",
     ),
     Rule(
         "RrdnsAgentDrainForgotten", "ticket", "24h", _SELF_DRAINED,
         _NODE + " has been drained by its agent for a day",
         "If the maintenance is over, remove the agent's drain file on the node.",
-        "alerts.md#alerts-about-nodes", shared=True,
+        "agent.md#drain-a-node", shared=True,
     ),
     Rule(
         "RrdnsHostDegraded", "page", "20s", "rrdns_host_degraded == 1",
@@ -148,7 +148,7 @@ RULES: Final = (
         " addresses (it fails open). Healthy IPv6 addresses do not prevent this for IPv4. Until"
         " the host recovers, legitimate senders may move on to the next MX. Suspend any filter"
         " rules that penalize senders for skipping the primary MX.",
-        "operations.md#all-nodes-are-down", unsure=_ALL_UNCHECKED, shared=True,
+        "troubleshooting.md#most-or-all-nodes-are-down", unsure=_ALL_UNCHECKED, shared=True,
     ),
     Rule(
         "RrdnsFailOpen", "page", "20s", "rrdns_host_failopen == 1",
@@ -159,7 +159,7 @@ RULES: Final = (
         " IPv6 addresses do not prevent this for IPv4. Either the nodes are down or"
         " {{ $labels.instance }} cannot reach"
         " them: `rrdns status` shows the reason for each.",
-        "operations.md#all-nodes-are-down", unsure=_ALL_UNCHECKED, shared=True,
+        "troubleshooting.md#most-or-all-nodes-are-down", unsure=_ALL_UNCHECKED, shared=True,
     ),
     Rule(
         "RrdnsBlind", "page", "20s", "rrdns_checks_blind == 1",
@@ -167,7 +167,7 @@ RULES: Final = (
         "The cause is on that server: its firewall, routes or open-file limit. Run `rrdns status`"
         " there to see the error. Until it is fixed, that server cannot remove a failed node from"
         " DNS.",
-        "operations.md#the-checks-do-not-work",
+        "troubleshooting.md#the-checks-do-not-work",
     ),
     Rule(
         "RrdnsOverrideForgotten", "ticket", "24h", "rrdns_node_override == 1",
@@ -181,7 +181,7 @@ RULES: Final = (
         "{{ $labels.address }} has not been checked for {{ $value | humanizeDuration }}",
         "The health check results on {{ $labels.instance }} are stale. rrdns treats an address"
         " without a recent result as healthy, so a failed node may stay in DNS.",
-        "operations.md#the-checks-do-not-work",
+        "troubleshooting.md#the-checks-do-not-work",
     ),
     Rule(
         "RrdnsChecksLocalTrouble", "ticket", "5m",
@@ -191,14 +191,14 @@ RULES: Final = (
         "Check that server's routes, open-file limit and outbound firewall rules. No node is"
         " removed from DNS because of this error, but the server cannot detect a failure of the"
         " affected nodes.",
-        "operations.md#the-checks-do-not-work",
+        "troubleshooting.md#the-checks-do-not-work",
     ),
     Rule(
         "RrdnsChecksVoid", "ticket", "5m", "increase(rrdns_probes_void_total[10m]) > 50",
         "{{ $labels.instance }} is too busy to run health checks reliably",
         "The health check process is stalling, so rrdns discards results that the stalls may have"
         " distorted.",
-        "operations.md#the-checks-do-not-work",
+        "troubleshooting.md#the-checks-do-not-work",
     ),
     Rule(
         "RrdnsReloadFailed", "ticket", "5m", "rrdns_config_last_reload_successful == 0",
@@ -206,7 +206,7 @@ RULES: Final = (
         "If the only errors are bad lines in domain files, rrdns skipped those lines and applied"
         " the rest. Otherwise the previous configuration stays active. `rrdns check-config` lists"
         " all errors with their positions.",
-        "operations.md#a-reload-is-refused",
+        "troubleshooting.md#a-change-has-no-effect",
     ),
     Rule(
         "RrdnsDomainsGone", "page", "0s",
@@ -272,7 +272,7 @@ RULES: Final = (
         "{{ $labels.instance }} started from an old configuration",
         "The configuration on disk is invalid, so the last accepted one is in use. Fix the errors"
         " that `rrdns check-config` lists, then run `rrdns reload`.",
-        "operations.md#a-reload-is-refused",
+        "troubleshooting.md#a-change-has-no-effect",
     ),
     Rule(
         "RrdnsStateFileUnreadable", "page", "20s",
@@ -280,7 +280,7 @@ RULES: Final = (
         "{{ $labels.instance }} cannot read the state file {{ $labels.file }}",
         "The domains, overrides or keys stored in this file may not be in effect. rrdns will not"
         " overwrite the file. Repair it, restore it or remove it. `rrdns status` shows the error.",
-        "state.md#files-that-cannot-be-rebuilt",
+        "troubleshooting.md#a-state-file-is-damaged",
     ),
     Rule(
         "RrdnsStateFileProblem", "ticket", "1m",
@@ -289,7 +289,7 @@ RULES: Final = (
         "`unwritable` means that the last write failed, so a restart would lose changes."
         " `set_aside` means that rrdns renamed a damaged file and rebuilds its content. `rrdns"
         " status` gives the remedy.",
-        "state.md",
+        "troubleshooting.md#a-state-file-is-damaged",
     ),
     Rule(
         "RrdnsCertificateExpiring", "ticket", "1h",
@@ -299,7 +299,7 @@ RULES: Final = (
         "{{ $labels.node }} ({{ $labels.address }}): its certificate expires in"
         " {{ $value | humanizeDuration }}",
         "Renew the TLS certificate on that node.",
-        "mx-records.md#a-certificate-is-about-to-expire",
+        "certificates.md#a-certificate-is-about-to-expire",
     ),
     Rule(
         "RrdnsRateLimiting", "ticket", "10m",
@@ -307,7 +307,7 @@ RULES: Final = (
         "{{ $labels.instance }} is rate limiting {{ $value | humanize }} responses per second",
         "A client is repeating the same query, or source addresses are being spoofed. Add your own"
         " monitoring and load tests to limits.exempt.",
-        "operations.md#rate-limiting-is-active",
+        "troubleshooting.md#queries-are-dropped",
     ),
     Rule(
         "RrdnsNothingAnswered", "page", "5m",
@@ -315,14 +315,15 @@ RULES: Final = (
         "{{ $labels.instance }} has answered no query for ten minutes",
         "No queries are arriving: check the delegation in the parent zone and the firewall (port"
         " 53, UDP and TCP). Queries for names that are not served here do not count.",
-        "operations.md#no-queries-arrive",
+        "troubleshooting.md#the-delegation-is-broken",
     ),
     Rule(
         "RrdnsDelegationBroken", "page", "0s", "rrdns_delegation_problem == 1",
         "The delegation of {{ $labels.name }} is broken: {{ $labels.code }}",
         "Senders may be unable to resolve the MX names. `rrdns doctor` describes each finding and"
         " its remedy.",
-        "doctor.md#findings", unsure="rrdns_delegation_checked == 0", shared=True,
+        "troubleshooting.md#the-delegation-is-broken",
+        unsure="rrdns_delegation_checked == 0", shared=True,
     ),
     Rule(
         "RrdnsSecondaryBehind", "ticket", "5m", "rrdns_secondary_behind > 0",
@@ -424,7 +425,7 @@ RULES: Final = (
         " {{ $labels.host }}",
         "rrdns no longer returns the node's address for this MX host. `rrdns probe"
         " {{ $labels.node }}` shows why.",
-        "mx-records.md#tls",
+        "certificates.md#check-the-certificates",
     ),
     Rule(
         "RrdnsTlsaMismatch", "page", "2m", 'rrdns_tlsa_state{state="mismatch"} == 1',
@@ -438,7 +439,7 @@ RULES: Final = (
         "RrdnsGone", "page", "1m", 'up{job="rrdns"} == 0',
         "{{ $labels.instance }} cannot be scraped",
         "rrdns is down, or Prometheus cannot reach the address in server.http.",
-        "operations.md#the-server-is-down",
+        "troubleshooting.md#rrdns-does-not-start",
     ),
 )  # fmt: skip
 
