@@ -73,6 +73,7 @@ for _kind in (TRANSACTION, AGENT, COMMAND):
         (TRANSACTION, [REFUSES, REFUSES, LIMITED, NOTHING], Verdict.DOWN),
         (TRANSACTION, [REFUSES, REFUSES, GREYLISTED], Verdict.UP),
         (TRANSACTION, [UNFILTERED, UNFILTERED, GREYLISTED], Verdict.DOWN),
+        (TRANSACTION, [UNFILTERED, replace(GREYLISTED, phase="message")], Verdict.DOWN),
         (TRANSACTION, [ProbeResult(Reason.STALLS, "message"), GREYLISTED], Verdict.DOWN),
         (AGENT, [NOTHING, NOTHING], Verdict.UP),
         (AGENT, [ProbeResult(Reason.AGENT_DRAIN), NOTHING], Verdict.DOWN),

@@ -41,6 +41,8 @@ def history(events, settings=DEFAULTS):
         ("0- 1+ 30- 31+ 60- 61+", 180),
         ("0- 1+ 40- 41+ 80- 81+", None),
         ("0- 1+ 30- 31D 40+", 160),
+        # Intermittent failures double a first hold that is already running.
+        ("0D 20+ 40D 50+ 60- 61+ 70- 71+ 80- 81+", 200),
     ],
 )
 def test_when_a_target_is_held_out(events, held_until):

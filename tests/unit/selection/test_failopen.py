@@ -35,6 +35,8 @@ def selected(v4, v6="", need=1, drained="", **options):
         # The IPv6 health checks reveal that node 1 is dead. Node 3 has no IPv6 address, so it is
         # still returned.
         ("d d d", "d u", ("23", "2")),
+        # If every IPv6 check fails too, those checks say nothing about single nodes.
+        ("d d d", "d d", ("123", "12")),
         # A drain requested by a node's agent is treated like an operator's drain.
         ("a d", "", ("2", "")),
         ("a a", "a a", ("12", "")),
