@@ -126,12 +126,12 @@ def reload(path: str, accept: bool, as_json: bool) -> None:
     reply = client.post_reload(server, accept=accept)
     body = reply.body if isinstance(reply.body, dict) else {}
     is_applied = reply.status == HTTPStatus.OK
-    changes, warnings, errors = (body.get(key, []) for key in ("changes", "warnings", "errors"))
+    lists = {key: body.get(key, []) for key in ("changes", "warnings", "errors", "restart_needed")}
+    changes, warnings, errors = lists["changes"], lists["warnings"], lists["errors"]
     if not is_applied and not errors:
         raise ControlError(f"the server at {server.socket} returned HTTP status {reply.status}")
     if as_json:
-        verdict = {"ok": not errors, "changed": bool(changes), "applied": is_applied}
-        print_json(verdict | {"changes": changes, "warnings": warnings, "errors": errors})
+        print_json({"ok": not errors, "changed": bool(changes), "applied": is_applied, **lists})
     elif is_applied:
         click.echo("reloaded: the new configuration is active")
         for line in changes or ["no changes"]:

@@ -70,6 +70,10 @@ def render(document: Document, now: float, height: int | None = None) -> Rendera
         *_headlines(document, now),
         *_sources(document),
         *_hooks(document),
+        *(
+            Text(each["text"], _LEVELS[Level[each["level"].upper()]])
+            for each in document.get("concerns", ())
+        ),
     ]
     max_nodes = max_hosts = None
     if height is not None:

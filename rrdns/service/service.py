@@ -45,6 +45,7 @@ from rrdns.service.overrides import OperatorOverrides, name_servers
 from rrdns.service.privileges import Privileges
 from rrdns.service.publisher import Publisher
 from rrdns.service.reloads import EVERYTHING, Reloads
+from rrdns.service.restart import PendingRestart
 from rrdns.service.serials import ZoneSerials
 from rrdns.service.state_directory import StateDirectory
 from rrdns.service.state_watcher import StateWatcher
@@ -126,6 +127,7 @@ class Service:
         self.reloads = Reloads(
             loaded, publisher, self.domain_lists, self._notify_systemd, features.load_for
         )
+        self._restart = PendingRestart(publisher)
         self.domains = Domains(self.domain_lists, self.reloads, publisher)
         self.operator_overrides = overrides = OperatorOverrides(
             publisher, partial(state_directory.file, OverrideFile)
@@ -262,7 +264,8 @@ class Service:
         done = await self.reloads.reload(EVERYTHING if accept else ())
         if accept and not done.refused:
             await self.domain_lists.accept_all()
-        return done
+        warnings = [*done.warnings, *(concern.text for concern in self._restart.concerns())]
+        return replace(done, warnings=warnings, restart_needed=self._restart.keys)
 
     async def override(self, request: OverrideRequest) -> OverrideResult:
         """Apply an operator's override request, and wait until the answers reflect it.
@@ -332,7 +335,8 @@ class Service:
 
     def view(self) -> View:
         """Return a snapshot of the server's current state."""
-        publisher, checks, features = self.publisher, self.checking.checks, self.features.components
+        publisher, checks = self.publisher, self.checking.checks
+        features = (self._restart, *self.features.components)
         fields: dict[str, Any] = {}
         for feature in features:
             fields |= feature.view_fields()

@@ -82,9 +82,10 @@ class _Endpoints:
         except ValueError as error:
             return error_reply(400, error)
         done = await self._backend.reload(accept=accept)
+        restart = {"restart_needed": list(done.restart_needed)} if done.restart_needed else {}
         if done.refused:
-            return json_reply({"ok": False, "errors": list(done.errors)}, status=422)
-        answer = {"ok": True, "changes": list(done.changes)}
+            return json_reply({"ok": False, "errors": list(done.errors), **restart}, status=422)
+        answer = {"ok": True, "changes": list(done.changes), **restart}
         if done.warnings:
             answer["warnings"] = list(done.warnings)
         if done.errors:

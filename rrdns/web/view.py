@@ -61,6 +61,7 @@ class ReloadResult:
       lines of domain files and the files in `held_back`.
     - `held_back`: the domain files that lost many domains. Their last good lists stay active.
     - `warnings`: the same warnings that check-config prints.
+    - `restart_needed`: the keys whose new values wait for a restart.
     """
 
     errors: Sequence[str] = ()
@@ -68,6 +69,7 @@ class ReloadResult:
     refused: bool = False
     held_back: Sequence[str] = ()
     warnings: Sequence[str] = ()
+    restart_needed: Sequence[str] = ()
 
 
 class Cluster(NamedTuple):

@@ -50,6 +50,7 @@ def test_a_failure_is_a_document(run, command, code, error):
     [
         ((200, {"changes": []}), (0, True, False, True)),
         ((200, {"changes": ["nodes: added a"]}), (0, True, True, True)),
+        ((200, {"changes": [], "restart_needed": ["server.http"]}), (0, True, False, True)),
         ((200, {"changes": ["domains: 1 added"], "errors": ["bad line"]}), (1, False, True, True)),
         ((422, {"errors": ["unknown key"]}), (1, False, False, False)),
     ],
@@ -58,6 +59,7 @@ def test_reload_says_whether_it_changed_anything(run, stub, reply, expected):
     stub.replies["POST", "/api/v1/reload"] = reply
     code, document = run("reload")
     assert (code, document["ok"], document["changed"], document["applied"]) == expected
+    assert document["restart_needed"] == reply[1].get("restart_needed", [])
 
 
 @pytest.mark.parametrize("count", [0, 1])

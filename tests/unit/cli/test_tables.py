@@ -174,6 +174,12 @@ def test_not_ready_and_a_refused_reload_stand_first() -> None:
     )
 
 
+def test_the_concerns_of_components_are_shown() -> None:
+    text = _text(nodes=[], hosts=[], concerns=[{"level": "warning", "text": "restart rrdns"}])
+    assert "(warning)" in text.splitlines()[0]
+    assert "\nrestart rrdns\n" in text
+
+
 def _many(count: int) -> dict[str, Any]:
     addresses = [f"10.{i >> 8}.{i & 255}.1" for i in range(count)]
     return {

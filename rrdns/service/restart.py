@@ -1,0 +1,32 @@
+"""Reports the settings that a reload has read, but that take effect only after a restart."""
+
+from collections.abc import Iterator, Mapping
+from typing import Any
+
+from rrdns.config.changes import needs_restart
+from rrdns.service.component import Component
+from rrdns.service.publisher import Publisher
+from rrdns.web.concerns import Concern, Level
+
+
+class PendingRestart(Component):
+    """Compares the active configuration with the settings that the process started with."""
+
+    def __init__(self, publisher: Publisher) -> None:
+        self._publisher = publisher
+        self._at_startup = publisher.config.server
+
+    @property
+    def keys(self) -> list[str]:
+        """The configuration keys whose new values wait for a restart."""
+        changed = needs_restart(self._at_startup, self._publisher.config.server)
+        return [f"server.{key}" for key in changed]
+
+    def status(self) -> Mapping[str, Any]:
+        """Return the status JSON's key `restart_needed`."""
+        return {"restart_needed": self.keys}
+
+    def concerns(self) -> Iterator[Concern]:
+        """Yield a warning while a restart is needed."""
+        if keys := self.keys:
+            yield Concern(Level.WARNING, f"restart rrdns to apply the change of {', '.join(keys)}")

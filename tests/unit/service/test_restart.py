@@ -1,0 +1,41 @@
+"""Settings that wait for a restart stay visible until then."""
+
+from support.machines.ports import free_port
+from support.stages.web import control_client
+
+from rrdns.config.files.loader import load
+from rrdns.web.status import summary
+
+WARNING = "restart rrdns to apply the change of server.log.level"
+
+
+async def test_a_pending_restart_is_reported_until_the_change_is_undone(stage, tmp_path_factory):
+    stage.write("127.0.4.1", check="none")
+    original = stage.path.read_text().replace("127.0.0.1:5399", f"127.0.0.1:{free_port()}")
+    stage.path.write_text(original)
+    listen = load(stage.path).config.server.listen
+    async with (
+        stage.running(listen=listen) as service,
+        control_client(service, tmp_path_factory.mktemp("restart")) as session,
+    ):
+
+        async def reload():
+            async with session.post("/api/v1/reload") as response:
+                return await response.json(), summary(service.view())
+
+        changed = original.replace("server:\n", "server:\n  log: {level: error}\n  identity: a\n")
+        stage.path.write_text(changed)
+        for _ in range(2):
+            reply, status = await reload()
+            assert reply["restart_needed"] == status["restart_needed"] == ["server.log.level"]
+            assert WARNING in reply["warnings"]
+            assert status["concerns"] == [{"level": "warning", "text": WARNING}]
+
+        stage.path.write_text(changed + "colour: red\n")
+        reply, _ = await reload()
+        assert (reply["ok"], reply["restart_needed"]) == (False, ["server.log.level"])
+
+        stage.path.write_text(original)
+        reply, status = await reload()
+        assert ("restart_needed" in reply, status["restart_needed"]) == (False, [])
+        assert "concerns" not in status
