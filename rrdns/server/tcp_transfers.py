@@ -122,14 +122,13 @@ class Transfers:
         if not outgoing.streams or transport.is_closing() or not has_space:
             return
         try:
-            message = next(outgoing.streams[0], None)
+            if (message := next(outgoing.streams[0], None)) is not None:
+                outgoing.write(message)
         except Exception:
             _log.exception("event=transfer_failed a transfer was aborted, please report it")
             transport.abort()
             return
-        if message is not None:
-            outgoing.write(message)
-        else:
+        if message is None:
             self._drop_stream(outgoing)
             if not outgoing.streams:
                 # Keep tracking the connection until it closes. A slow client may still have

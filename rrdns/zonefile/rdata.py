@@ -12,8 +12,11 @@ from rrdns.model.rrtypes import AAAA, META_TYPES, TXT, A, type_text
 from rrdns.zonefile.common_rdata import plain_rdata
 from rrdns.zonefile.rare_rdata import LOOSE, rare_rdata
 
-_MAX_BYTES = 0xFFFF
-_TOO_LONG = f"the record's data is longer than the limit of {_MAX_BYTES} bytes"
+# A record must fit into one message, beside the header, the question, its owner name and a TSIG.
+_MAX_BYTES = 0xFF00
+_TOO_LONG = (
+    f"the record's data is longer than the limit of {_MAX_BYTES} bytes (a DNS message holds 65535)"
+)
 _ADDRESSES = {A: "IPv4", AAAA: "IPv6"}
 _DOTS = re.compile("(?<!\\\\)[.\u3002\uff0e\uff61]")
 

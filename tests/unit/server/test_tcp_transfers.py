@@ -106,6 +106,17 @@ async def test_a_query_after_an_oversized_request_is_answered(kind: str) -> None
         assert stage.server.misses.transferred == {("axfr", "ok"): 1}
 
 
+async def test_an_oversized_message_aborts_its_transfer(caplog: pytest.LogCaptureFixture) -> None:
+    ours, theirs = socket.socketpair()
+    with theirs:
+        transport, _ = await asyncio.get_running_loop().create_connection(
+            asyncio.Protocol, sock=ours
+        )
+        transfers_module.Transfers().begin(transport, b"client", iter([bytes(65_536)]))
+        await until(transport.is_closing, "the end of the connection")
+    assert "event=transfer_failed" in caplog.text
+
+
 async def test_a_snapshot_stays_as_it_was_when_the_transfer_began() -> None:
     async with serving(snapshot=BIG) as stage:
         query = signed("example.com", "AXFR")

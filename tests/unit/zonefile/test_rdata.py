@@ -67,7 +67,7 @@ def test_rdata_has_a_largest_size() -> None:
     assert len(parse_rdata(16, text[: 258 * 255 - 1], ORIGIN)) == 255 * 256
     with pytest.raises(
         ValueError,
-        match="invalid TXT record data: the record's data is longer than the limit of 65535 bytes",
+        match="invalid TXT record data: the record's data is longer than the limit of 65280 bytes",
     ):
         parse_rdata(16, text, ORIGIN)
 

@@ -175,6 +175,9 @@ cdef result_t read_record(bint is_blank) noexcept nogil:
     start = buffer_size
     if not record.rrtype or not read_rdata(record.rrtype):
         return IS_ODD
+    # Leave an oversized record to the Python reader, which reports it (zonefile/rdata.py).
+    if buffer_size - start > 0xFF00:
+        return IS_ODD
     record.owner, record.owner_size = reader.owner, reader.owner_size
     record.rdata, record.size = buffer + start, buffer_size - start
     if has_ttl:

@@ -137,15 +137,14 @@ def test_an_unexpected_error_in_one_file_harms_no_other(
     assert "shop.test.zone:1:1: this zone cannot be served: OverflowError: too much" in why
 
 
-def test_a_text_that_fits_into_no_message_is_an_error_of_its_file(path: Path) -> None:
-    _write(path, "shop.test", f'{HEAD}a TXT "{"x" * 70_000}"\nwww A 192.0.2.80\n')
+@pytest.mark.parametrize("sizes", [[70_000], [255] * 257, [255] * 255 + [254], [255] * 255 + [0]])
+def test_a_text_that_fits_into_no_message_is_an_error_of_its_file(path: Path, sizes) -> None:
+    strings = " ".join(f'"{"x" * size}"' for size in sizes)
+    _write(path, "shop.test", f"{HEAD}a TXT {strings}\nwww A 192.0.2.80\n")
     loaded = load(path, tolerant=True)
     assert _zone(loaded.config, "shop.test").contents.rrsets.keys() == {b"", b"\3www"}
     (why,) = loaded.broken_zones.values()
-    assert (
-        "shop.test.zone:4:1: the record's data is longer than the limit of 65535 bytes: a TXT"
-        in why
-    )
+    assert "shop.test.zone:4:1: the record's data is longer than the limit of 65280 bytes" in why
 
 
 @pytest.mark.parametrize("dnssec", ["true", "false"])
