@@ -155,13 +155,15 @@ class WebFetcher(Fetcher):
     async def _pages(self, session: "ClientSession") -> list[bytes]:
         """Return the domains of each page; empty if the first page has not changed."""
         url, seen, pages = self._url, set[str](), list[_Page]()
+        size_bytes = 0
         while url not in seen:
             seen.add(url)
             fetched = await self._request(session, url, {} if pages else self._known)
             if fetched is None:
                 return []
             pages.append(fetched)
-            if sum(len(page.lines) for page in pages) > MAX_BYTES:
+            size_bytes += len(fetched.lines)
+            if size_bytes > MAX_BYTES:
                 raise too_long()
             if fetched.next.link is None:
                 break

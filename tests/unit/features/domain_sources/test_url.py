@@ -169,6 +169,21 @@ async def test_all_pages_of_a_list_are_read() -> None:
                 assert found[None].decode().split() == NAMES
 
 
+async def test_the_size_limit_applies_to_all_pages_together(monkeypatch) -> None:
+    requests = []
+
+    async def handler(request: web.BaseRequest) -> web.StreamResponse:
+        requests.append(request.path)
+        link = f'</{len(requests)}>; rel="next"'
+        return web.Response(text="shop.test\n", headers={"Link": link})
+
+    monkeypatch.setattr(module, "MAX_BYTES", 30)
+    async with _serving(handler) as url:
+        with pytest.raises(FetchError, match="larger than"):
+            await _page(url).fetch()
+    assert len(requests) == 4
+
+
 async def test_a_list_that_changes_between_its_pages_is_read_again() -> None:
     asked = [0]
 
