@@ -215,6 +215,26 @@ def test_the_package_warns_of_an_earlier_installation(tmp_path: Path, earlier: b
     assert ("put your nodes and zones" in done.stdout) is not earlier
 
 
+@pytest.mark.parametrize(
+    ("script", "action", "removed"),
+    [
+        ("prerm", "remove", []),
+        ("postrm", "remove", ["usr/lib/rrdns"]),
+        ("postrm", "purge", ["var/lib/rrdns", "var/lib/private/rrdns"]),
+    ],
+)
+def test_removal_stays_inside_dpkg_root(tmp_path: Path, script, action, removed) -> None:
+    # The commands only print their arguments, so that a faulty script cannot harm this machine.
+    for name in ("rm", "systemctl"):
+        (tmp_path / name).symlink_to("/bin/echo")
+    output = subprocess.check_output(
+        ["/bin/sh", ROOT / "deploy/debian" / script, action],
+        text=True,
+        env={"DPKG_ROOT": str(tmp_path), "PATH": str(tmp_path)},
+    )
+    assert output.split()[1:] == [f"{tmp_path}/{path}" for path in removed]
+
+
 def test_the_links_of_the_installed_manual_lead_to_installed_files(tmp_path: Path) -> None:
     subprocess.run(["deploy/install-manual", tmp_path], cwd=ROOT, check=True)
     manual = tmp_path / "doc/rrdns"
