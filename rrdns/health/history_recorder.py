@@ -1,6 +1,9 @@
 """Derives the history from the published snapshots, and keeps its size bounded.
 
-Times are Unix seconds.
+Each subject has a list of up to MAX_EVENTS_PER_SUBJECT ended events, and all lists together hold up
+to MAX_EVENTS. At a limit, an event older than 30 days is deleted. If there is none, the two closest
+events of the longest list are merged, so that a flapping node displaces no other node's events.
+Age alone deletes nothing, because the clock may be wrong. Times are Unix seconds.
 """
 
 import heapq
@@ -33,12 +36,14 @@ _MAX_REASON_CHARACTERS = 200
 # Periods without a health check result are recorded only if they last this long, because every new
 # address is unchecked for a moment.
 _MIN_UNCHECKED_SECONDS = 15.0
+# After a planned restart, a node needs a few checks to count as healthy. That is part of the drain.
+_RETURN_SECONDS = 15.0
 
 
 class _Problem(NamedTuple):
     """A problem found in a published snapshot.
 
-    For an outage, `target` is set instead of `reason`, and the reason is looked up from it.
+    If a health check found it, `target` is set instead of `reason`, which is looked up from it.
     """
 
     subject: Subject
@@ -116,48 +121,68 @@ class HistoryRecorder:
             reason = self._describe_failure(problem.target) if problem.target else problem.reason
             self._open[problem] = Event(problem.subject, now, None, reason[:_MAX_REASON_CHARACTERS])
         if ended:
-            self._shrink()
+            self._shrink(now)
         return bool(ended or begun or is_reconfigured)
 
-    def expire(self, now: float) -> None:
-        """Forget the events that ended more than 30 days ago."""
-        oldest = now - RETENTION_SECONDS
-        for subject, events in list(self._ended.items()):
-            while events and events[0].until(now) < oldest:
-                del events[0]
-            if not events:
-                del self._ended[subject]
+    def follow_clock(self, step_seconds: float, now: float) -> None:
+        """Adjust to a step of the clock: keep the durations, and leave no event in the future."""
+
+        def past(time: float) -> float:
+            return time + step_seconds if time > now else time
+
+        for problem, event in self._open.items():
+            self._open[problem] = event._replace(start=event.start + step_seconds)
+        for events in self._ended.values():
+            events[:] = [one._replace(start=past(one.start), end=past(_end(one))) for one in events]
+        self._first_seen = {place: past(time) for place, time in self._first_seen.items()}
+        self._complete_since = self._complete_since and past(self._complete_since)
 
     def _add(self, event: Event) -> None:
         subject = event.subject
         if subject.kind is Kind.UNCHECKED and _seconds(event) < _MIN_UNCHECKED_SECONDS:
             return
+        if subject.kind is Kind.OUTAGE and _seconds(event) < _RETURN_SECONDS:
+            drains = self._ended.get(subject._replace(kind=Kind.DRAIN))
+            if drains and drains[-1].end == event.start:
+                drains[-1] = drains[-1]._replace(end=event.end)
+                return
         events = self._ended.setdefault(subject, [])
         events.append(event)
         if len(events) > MAX_EVENTS_PER_SUBJECT:
-            _merge_closest(events)
+            self._shorten(subject, _end(event))
 
-    def _shrink(self) -> None:
-        """Enforce MAX_EVENTS by merging events of the addresses and hosts that have the most."""
+    def _shrink(self, now: float) -> None:
+        """Enforce MAX_EVENTS."""
+
+        def rank(subject: Subject) -> tuple[bool, int, float]:
+            events = self._ended[subject]
+            return not _has_expired(events[0], now), -len(events), _end(events[-1])
+
         excess = sum(map(len, self._ended.values())) - MAX_EVENTS
         if excess <= 0:
             return
-        heap = [
-            (-len(events), _end(events[-1]), index, subject)
-            for index, (subject, events) in enumerate(self._ended.items())
-        ]
+        heap = [(rank(subject), index, subject) for index, subject in enumerate(self._ended)]
         heapq.heapify(heap)
         for _ in range(excess):
-            _, end, index, subject = heapq.heappop(heap)
-            events = self._ended[subject]
-            if len(events) > 1:
-                _merge_closest(events)
-                heapq.heappush(heap, (-len(events), end, index, subject))
-            else:
-                # No events are left to merge, because every address and host has only one. Delete
-                # the oldest event.
-                del self._ended[subject]
-                self._complete_since = max(self._complete_since or end, end)
+            _, index, subject = heapq.heappop(heap)
+            self._shorten(subject, now)
+            if subject in self._ended:
+                heapq.heappush(heap, (rank(subject), index, subject))
+
+    def _shorten(self, subject: Subject, now: float) -> None:
+        """Make a subject's list shorter by one event."""
+        events = self._ended[subject]
+        if len(events) > 1 and not _has_expired(events[0], now):
+            _merge_closest(events)
+            return
+        end = _end(events.pop(0))
+        self._complete_since = max(self._complete_since or end, end)
+        if not events:
+            del self._ended[subject]
+
+
+def _has_expired(event: Event, now: float) -> bool:
+    return _end(event) < now - RETENTION_SECONDS
 
 
 def _end(event: Event) -> float:
@@ -213,7 +238,7 @@ def _address_problem(choice: Choice, conditions: Conditions) -> _Problem:
     if choice.health is not Health.DOWN:
         return _Problem(Subject(Kind.UNCHECKED, place), "no health check result")
     if conditions.get(key, ORDINARY).is_draining:
-        return _Problem(Subject(Kind.DRAIN, place), "requested by the node's agent")
+        return _Problem(Subject(Kind.DRAIN, place), target=key)
     return _Problem(Subject(Kind.OUTAGE, place), target=key)
 
 

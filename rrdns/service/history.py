@@ -20,6 +20,8 @@ from rrdns.web.words import result_text
 # the last write. A change is saved at once.
 _HEARTBEAT_SECONDS = 15.0
 _WRITE_PAUSE_SECONDS = 0.5
+# A smaller difference between two readings of the clocks may be a delay of this process.
+_MIN_STEP_SECONDS = 5.0
 
 
 class RecordedHistory(Component):
@@ -35,6 +37,7 @@ class RecordedHistory(Component):
         self._publisher = publisher
         self._open_file = open_file
         self._saver: Saver[tuple[History, float]] | None = None
+        self._booted_at = time.time() - time.monotonic()
 
     async def start(self, stack: AsyncExitStack) -> None:
         """Load the saved history, and record from the next publish on."""
@@ -52,15 +55,23 @@ class RecordedHistory(Component):
         self._publisher.listen(self._on_publish)
 
     def _on_publish(self, _before: Table, after: Table) -> None:
-        if self.recorder.record(after.snapshot, time.time()) and self._saver is not None:
+        if self.recorder.record(after.snapshot, self._now()) and self._saver is not None:
             self._saver.note_change()
 
     def _state_to_save(self) -> tuple[History, float]:
-        now = time.time()
-        self.recorder.expire(now)
+        now = self._now()
         # If startup failed before any answers were published, this run observed nothing, so the
         # saved history still ends where the previous run stopped.
         return self.recorder.history(), self.recorder.stopped_at or now
+
+    def _now(self) -> float:
+        """Return the Unix time, after adjusting the history to any step of the clock."""
+        now = time.time()
+        step_seconds = now - time.monotonic() - self._booted_at
+        if abs(step_seconds) > _MIN_STEP_SECONDS:
+            self._booted_at += step_seconds
+            self.recorder.follow_clock(step_seconds, now)
+        return now
 
 
 def failure_text(state: TargetState | None) -> str:

@@ -63,7 +63,7 @@ def test_an_outage_is_one_event_although_two_hosts_have_the_address():
          Kind.DRAIN, "disks"),
         (DOWN, {"overrides": {("node1", None): Override(Verdict.UP, 0)}}, Kind.FORCED_UP, ""),
         (DOWN, {"conditions": {KEYS[0]: Condition(is_draining=True)}},
-         Kind.DRAIN, "requested by the node's agent"),
+         Kind.DRAIN, "timeout at 192.0.2.1"),
         (UP, {"conditions": {KEYS[0]: Condition(is_damped=True)}},
          Kind.HELD_OUT, "flap damping"),
         (UP, {"unfit": {KEYS[0]: frozenset({"mx1.example.com"})}},
@@ -128,16 +128,39 @@ def test_a_clock_that_is_set_back_makes_no_negative_duration():
     assert {each.kind for each in recorded.history().timeline(PLACES[0], 100)} == {None}
 
 
-def test_events_expire_after_30_days_unless_they_last():
-    recorded = recorder(
-        (0, snapshot(DOWN, DOWN)), (10, snapshot(UP, DOWN)),
-        (20, snapshot(DOWN, DOWN)), (30, snapshot(UP, DOWN)),
-    )  # fmt: skip
-    recorded.expire(RETENTION_SECONDS + 15)
-    assert [each.end for each in recorded.history().events] == [30, None]
-    assert len(recorded.history().between(0, RETENTION_SECONDS + 31)) == 1
-    recorded.expire(RETENTION_SECONDS + 31)
-    assert [each.end for each in recorded.history().events] == [None]
+def test_old_events_are_hidden_but_survive_a_clock_that_runs_ahead():
+    recorded = recorder((1, snapshot(DOWN, DOWN)), (10, snapshot(UP, DOWN)))
+    step = 40 * 86400
+    recorded.follow_clock(step, step + 20)
+    recorded.record(snapshot(UP, UP, DOWN), step + 30)
+    assert [each[1:3] for each in events(recorded, step + 30)] == [
+        (step + 1, step + 30),
+        (step + 30, None),
+    ]
+    recorded.follow_clock(-step, 40)
+    assert [each[1:3] for each in events(recorded)] == [(1, 10), (1, 30), (30, None)]
+    assert recorded.history().complete_since == 1
+
+
+@pytest.mark.parametrize("limit", ["MAX_EVENTS", "MAX_EVENTS_PER_SUBJECT"])
+def test_an_expired_event_makes_room_before_others_are_merged(monkeypatch, limit):
+    monkeypatch.setattr(history_recorder, limit, 3)
+    healths = (UP, DOWN) if limit == "MAX_EVENTS" else (DOWN,)
+    recorded = recorder((0, snapshot(*healths)), (10, snapshot()))
+    flap(recorded, 3, start=int(RETENTION_SECONDS) + 20)
+    assert [(each.start > 0, each.occurrences) for each in recorded.history().events] == [
+        (True, 1)
+    ] * 3
+
+
+@pytest.mark.parametrize(
+    ("healthy_at", "expected"),
+    [(65, [(Kind.DRAIN, 0, 65)]), (90, [(Kind.DRAIN, 0, 60), (Kind.OUTAGE, 60, 90)])],
+)
+def test_the_return_from_a_planned_restart_is_no_outage(healthy_at, expected):
+    drained = snapshot(DOWN, overrides={("node1", None): Override(Verdict.DOWN, 0)})
+    recorded = recorder((0, drained), (60, snapshot(DOWN)), (healthy_at, snapshot()))
+    assert [each[:3] for each in events(recorded)] == expected
 
 
 def flap(recorded, times, start=100_000):
