@@ -12,8 +12,11 @@ class StateFileProblem(NamedTuple):
     - `unreadable`: the file cannot be read or parsed, and stays in place.
     - `set_aside`: a damaged file was renamed, and rrdns rebuilds its content.
     - `unwritable`: the last write failed.
+
+    `needs_repair` means that the server runs without the file's content, and cannot rebuild it.
     """
 
     file: str
     problem: Literal["unreadable", "set_aside", "unwritable"]
     message: str
+    needs_repair: bool = False

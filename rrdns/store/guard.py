@@ -147,7 +147,7 @@ class Guard:
     def problems(self, name: str) -> Iterator[StateFileProblem]:
         """Yield the file's current problems, each labelled with `name`; does not block."""
         if self.read_error is not None:
-            yield StateFileProblem(name, "unreadable", self._unreadable_message())
+            yield StateFileProblem(name, "unreadable", self._unreadable_message(), self.is_blocked)
         elif (write_error := self.write_error) is not None:
             message = (
                 f"cannot write to {self.path} ({write_error}): recent changes will not survive a"

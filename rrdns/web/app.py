@@ -151,8 +151,8 @@ class _Pages:
         return text_reply("".join(f"{error_text}\n" for error_text in troubles), status=503)
 
     async def readyz(self, _: Request) -> Reply:
-        # An unwritable state file loses no data while the server runs, so the server stays ready.
-        damaged = [each for each in self._backend.state_files() if each.problem != "unwritable"]
+        # Other problems, such as a lost history, do not affect the answers.
+        damaged = [each for each in self._backend.state_files() if each.needs_repair]
         if damaged:
             return text_reply("".join(f"{each.message}\n" for each in damaged), status=503)
         if self._backend.ready:

@@ -291,7 +291,7 @@ class Signing(Component):
         withheld = self._withheld(troubles)
         remarks, ended_ones = directory.remarks, tuple(ended)
         unreadable = tuple(
-            StateFileProblem(str(Path(directory.path.name, name)), "unreadable", message)
+            StateFileProblem(str(Path(directory.path.name, name)), "unreadable", message, True)
             for name, message in directory.unreadable.items()
         )
         return Signings(

@@ -9,6 +9,8 @@ import pytest
 from support.stages.web import FakeBackend, control_client, tcp_client
 from support.worlds.views import cluster
 
+from rrdns.store.guard import Guard
+
 EXPLAIN = "/api/v1/explain?name=mx1.example.com&type=A"
 READ_PATHS = ["/metrics", "/healthz", "/readyz", "/api/v1/status", EXPLAIN]
 
@@ -57,6 +59,20 @@ async def test_health_and_readiness(path: str, change: dict[str, Any], said: str
         backend.now = replace(backend.now, **change)
         async with session.get(path) as response:
             assert (response.status, await response.text()) == (503, said)
+
+
+@pytest.mark.parametrize(("at_stake", "status"), [(None, 200), ("the drains", 503)])
+async def test_only_a_file_that_cannot_be_rebuilt_ends_readiness(tmp_path, at_stake, status):
+    file, backend = Guard(tmp_path / "state.json"), FakeBackend(cluster())
+    file.path.write_text("{")
+    file.load(lambda: json.loads(file.path.read_text()), at_stake=at_stake)
+    async with tcp_client(backend) as session:
+        for problem in ("unreadable", "unreadable" if at_stake else "set_aside"):
+            backend.now = replace(backend.now, state_files=tuple(file.problems("state.json")))
+            assert [each.problem for each in backend.now.state_files] == [problem]
+            async with session.get("/readyz") as response:
+                assert response.status == status
+            file.inspect()
 
 
 @pytest.mark.parametrize("path", READ_PATHS)
