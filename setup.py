@@ -29,7 +29,6 @@ _FLAGS = ["-O3", "-Wno-unused-function"]
 _SOURCES = {
     "rrdns.model._domain_loops": "rrdns/model/_domain_loops.pyx",
     "rrdns.features.whole_zones._fast_reader": "rrdns/features/whole_zones/_fast_reader.pyx",
-    "rrdns.config.files._reading": "rrdns/config/files/_reading.pyx",
     "rrdns.executor._native": "rrdns/executor/_native.pyx",
     "rrdns.server._loop": "rrdns/server/_loop.pyx",
     "rrdns.server._tcp": "rrdns/server/_tcp.pyx",

@@ -45,25 +45,6 @@ class Stamp(NamedTuple):
         return self.device == _LISTING
 
 
-def read_small(
-    paths: Sequence[str],
-    most: int,  # noqa: ARG001 - this is what the compiled function is called with
-    stamp: type[Stamp],  # noqa: ARG001
-    /,
-) -> list[tuple[Stamp, bytes] | None]:
-    """Return each file's metadata and content, or None for a file left to the caller to read.
-
-    The C extension reads regular files of up to `most` bytes that cannot begin with a byte-order
-    mark. This fallback returns None for every file.
-    """
-    return [None] * len(paths)
-
-
-_read_small_ones = read_small
-with suppress(ImportError):
-    from rrdns.config.files._reading import read_small as _read_small_ones
-
-
 class Reader:
     """Reads files in a worker thread, so that a read that hangs fails after a few seconds."""
 
@@ -240,11 +221,7 @@ def _read_small(path: str) -> tuple[Stamp | None, SourceFile | None]:
 def read_together(paths: Sequence[str]) -> dict[str, tuple[Stamp | None, SourceFile]]:
     """Read many files at once; return metadata and content by path, omitting large files."""
     read: dict[str, tuple[Stamp | None, SourceFile]] = {}
-    for path, quick in zip(paths, _read_small_ones(paths, _SMALL_BYTES, Stamp), strict=True):
-        if quick is not None:
-            file_stamp, data = quick
-            read[path] = file_stamp, SourceFile(path, data, file_stamp.changed_ns / 1e9)
-            continue
+    for path in paths:
         at, small = _read_small(path)
         if small is not None:
             read[path] = at, small

@@ -1,11 +1,9 @@
 """Tests reading files singly and in batches, and the metadata that shows their changes."""
 
 import os
-from importlib.util import find_spec
 from pathlib import Path
 
 import pytest
-from support.machines.programs import missing
 
 from rrdns.config.files import reading
 from rrdns.config.files.reading import Reader, find, stamp
@@ -60,11 +58,7 @@ def test_files_that_were_read_ahead_are_at_hand(
     reader.close()
 
 
-def test_many_files_are_read_alike_with_and_without_the_extension(
-    directory: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    if find_spec("rrdns.config.files._reading") is None:
-        missing("rrdns.config.files._reading is not built: RRDNS_NATIVE=require pip install -e .")
+def test_files_are_read_alike_together_and_singly(directory: Path) -> None:
     texts = {
         "empty": b"",
         "large": b"x" * ((1 << 16) + 1),
@@ -73,18 +67,15 @@ def test_many_files_are_read_alike_with_and_without_the_extension(
         "utf-16": "www".encode("utf-16"),
         "\u00fc": b"a\0b",
         "\udcff": b"its name is no UTF-8",
-        # More files than the C extension keeps open at once (64).
-        **{f"{number}": b"%d" % number for number in range(70)},
     }
     for name, text in texts.items():
         (directory / name).write_bytes(text)
     (directory / "link").symlink_to("a.zone")
     (directory / "lost").symlink_to("nothing")
     paths = [*map(str, directory.iterdir()), str(directory / "none"), f"{directory}/a.zone\0"]
-    quick = reading.read_together(paths)
-    monkeypatch.setattr(reading, "_read_small_ones", reading.read_small)
-    assert quick == reading.read_together(paths)
-    assert len(quick) == len(paths) - 1
+    together = reading.read_together(paths)
+    assert together == {path: (stamp(path), reading.read_file(path)) for path in together}
+    assert set(paths) - together.keys() == {str(directory / "large")}
 
 
 def test_a_path_that_is_not_a_regular_file(directory: Path) -> None:
