@@ -28,9 +28,6 @@ MAX_ALIASED = 1_000_000
 _VALUE_CHARACTERS = 100
 # Characters that YAML forbids. libyaml rejects them too, but with a less helpful message.
 _UNPRINTABLE = re.compile("[\0-\x08\v\f\x0e-\x1f\x7f-\x84\x86-\x9f\ud800-\udfff\ufffe\uffff]")
-_COMMENT = re.compile("#.*")
-# A key in block style. A line that follows a comma or a bracket continues flow style instead.
-_BLOCK_KEY = re.compile(r'\n(?<![,{[]\n) *+(?:- )?[\w."\'*-]++:(?=\s)')
 _TAG = "tag:yaml.org,2002:"
 _SCALARS = frozenset({"str", "int", "float", "bool", "null", "timestamp", "value"})
 
@@ -182,23 +179,8 @@ class _Extent:
     is_open: bool = False
 
 
-def _estimated_values(text: str) -> int:
-    """Estimate the number of keys and values from the punctuation, without parsing the text."""
-    text = _COMMENT.sub("", text.replace("\r\n", "\n"))
-    # A colon precedes each value. In flow style, a comma or a bracket precedes each key or item.
-    values = text.count(": ") + text.count(":\n") + text.count('":') - text.count('": ')
-    in_flow_style = sum(map(text.count, ",[{")) - text.count("[]") - text.count("{}")
-    count = values + in_flow_style + text.count("- ")
-    # Counting the keys in block style is the slow part, so skip it if the limit is exceeded anyway.
-    return count if count > MAX_VALUES else count + len(_BLOCK_KEY.findall(text))
-
-
 def _exceeded_limit(file: str, text: str) -> Problem | None:
     """Return an error for the first size limit that a text exceeds, without expanding aliases."""
-    too_many = f"the file exceeds the limit of {MAX_VALUES:,} keys and values"
-    # Parsing that many values takes seconds, so refuse a file that clearly has too many.
-    if len(text) > MAX_VALUES and _estimated_values(text) > MAX_VALUES:
-        return Problem(file, 1, 1, "", too_many)
     parents = [_Extent()]
     anchors: dict[str | None, _Extent] = {}
     written = aliased = 0
@@ -239,7 +221,7 @@ def _exceeded_limit(file: str, text: str) -> Problem | None:
                 f"the YAML aliases expand to more than the limit of {MAX_ALIASED:,} keys and values"
             )
         elif written > MAX_VALUES:
-            message = too_many
+            message = f"the file exceeds the limit of {MAX_VALUES:,} keys and values"
         else:
             continue
         return Problem(file, *_mark(event), "", message)

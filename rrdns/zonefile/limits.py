@@ -6,10 +6,9 @@ everything that `$INCLUDE` and `$GENERATE` add.
 """
 
 import re
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Sequence
 from contextlib import suppress
-from dataclasses import dataclass, field
-from itertools import islice
+from dataclasses import dataclass
 from posixpath import normpath
 from typing import Final
 
@@ -28,14 +27,6 @@ MAX_CHARACTERS: Final = 128 << 20
 MAX_BAD_LINES: Final = 10_000
 
 _EXPANDING = re.compile(r"\$(?:INCLUDE|GENERATE)", re.IGNORECASE)
-# The start of a line with an owner name and a second word.
-_OWNER_LINE = re.compile(r"\n[\w@*]\S*[ \t]")
-# An indented line that ends with a closing parenthesis, and so ends a record.
-_CLOSING_LINE = re.compile(r"\n[ \t][^\n;#)]*+\)[ \t\r]*+(?=\n)")
-_GENERATE_LINE = re.compile(r"\n\$GENERATE[ \t]", re.IGNORECASE)
-# The start of a line that is neither empty nor a comment. Outside parentheses each such line is a
-# separate entry, so counting matches is a cheap way to count entries.
-_ENTRY_LINE = re.compile(r"\n[ \t]*+[^\s;]")
 
 Include = Callable[[str, str], tuple[str, bytes]]
 """Loads an `$INCLUDE`: (name, including file) -> (file name for messages, content).
@@ -99,43 +90,6 @@ def _count_lines(text: str) -> int:
     return text.count("\n") or text.count("\r")
 
 
-def _limit_matches(matches: Iterator[re.Match[str]], limit: int, file: str, amount: str) -> None:
-    """Raise _LimitError, with the line of the first surplus match, if there are over `limit`."""
-    if surplus := next(islice(matches, limit, None), None):
-        raise _LimitError(file, surplus.string.count("\n", 0, surplus.end()) + 1, amount)
-
-
-def _outline(text: str, file: str) -> tuple[int, list[tuple[int, str]]]:
-    """Return a file's number of records, and the line and text of each $INCLUDE and $GENERATE.
-
-    Raises _LimitError if this file alone has too many records.
-    """
-    too_many = f"{MAX_RECORDS:,} records"
-    # Splitting a text into entries is slow, so first count the kinds of lines that each stand for
-    # at least one record.
-    _limit_matches(_OWNER_LINE.finditer(text), MAX_RECORDS, file, too_many)
-    if text.count(")") > MAX_RECORDS:
-        _limit_matches(_CLOSING_LINE.finditer(text), MAX_RECORDS, file, too_many)
-    generated = f"{MAX_GENERATED:,} records from $GENERATE"
-    _limit_matches(_GENERATE_LINE.finditer(text), MAX_GENERATED, file, generated)
-    # The text after the last parenthesis and the last directive has one record on each line.
-    end = text.find("\n", max(text.rfind(")"), text.rfind("$"), 0))
-    end = len(text) if end < 0 else end
-    records, directives = 0, []
-    for entry in entries(text[: end + 1]):
-        directive = without_zone(entry.text) if entry.text[0] == "[" else entry.text
-        if _EXPANDING.match(directive):
-            directives.append((entry.line, directive))
-        records += directive[0] != "$"
-        if records > MAX_RECORDS:
-            raise _LimitError(file, entry.line, too_many)
-    for match in _ENTRY_LINE.finditer(text, end):
-        records += 1
-        if records > MAX_RECORDS:
-            raise _LimitError(file, text.count("\n", 0, match.end()) + 1, too_many)
-    return records, directives
-
-
 @dataclass(slots=True)
 class _Totals:
     """Counts a zone's contents. Syntax errors are skipped, because the reader reports them."""
@@ -146,24 +100,22 @@ class _Totals:
     records: int = 0
     generated: int = 0
     includes: int = 0
-    # A file may be included thousands of times, but is split into entries only once.
-    _outlines: dict[str, tuple[int, list[tuple[int, str]]]] = field(default_factory=dict)
 
     def add_file(self, text: str, open_files: Sequence[str]) -> None:
         file = open_files[-1]
         self.characters += len(text)
         self.lines += _count_lines(text)
         self._check(file, 1)
-        if text not in self._outlines:
-            self._outlines[text] = _outline(text, file)
-        records, directives = self._outlines[text]
-        self.records += records
-        self._check(file, 1)
-        if self.included is not None:
-            for line, directive in directives:
+        for entry in entries(text):
+            directive = without_zone(entry.text)
+            if not directive.startswith("$"):
+                self.records += 1
+                if self.records > MAX_RECORDS:
+                    self._check(file, entry.line)
+            elif self.included is not None and _EXPANDING.match(directive):
                 with suppress(ValueError):
-                    self._expand(directive, self.included, open_files, line)
-                self._check(file, line)
+                    self._expand(directive, self.included, open_files, entry.line)
+                self._check(file, entry.line)
 
     def _expand(
         self, directive: str, included: IncludedFiles, open_files: Sequence[str], line: int
@@ -175,8 +127,10 @@ class _Totals:
             file, text = included.load(first_word(rest)[0], open_files)
             self.add_file(text, (*open_files, file))
             return
+        # An invalid directive counts as one record, so that a file of them is refused too.
+        self.generated += 1
         count = len(numbers(rest))
-        self.generated += count
+        self.generated += count - 1
         self.records += count
         length = len(next(generate(rest)))
         if length > MAX_ENTRY_CHARACTERS:

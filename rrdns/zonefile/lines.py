@@ -4,7 +4,7 @@ Line ends may be LF, CRLF, CR, or a damaged mixture of them.
 """
 
 import re
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from typing import Final, NamedTuple
 
 from rrdns.model.texts import in_utf_8
@@ -75,9 +75,9 @@ def decode(data: bytes) -> str:
 
 def other_format(data: bytes) -> str | None:
     """Return an error message if a file is recognizably not a zone file, else None."""
-    found = next((why for start, why in _BINARY.items() if data.startswith(start)), None)
-    if found is not None:
-        return found
+    for magic, message in _BINARY.items():
+        if data.startswith(magic):
+            return message
     start = in_utf_8(data[:_START_BYTES]).decode(errors="replace").lstrip()
     for what, form in _OTHER_TEXTS.items():
         if re.match(form, start, re.IGNORECASE):
@@ -89,12 +89,7 @@ def entries(text: str) -> Iterator[Entry]:
     """Yield the entries of a zone file, without empty lines and comments."""
     start, depth, gathered = 0, 0, ""
     problem: str | None = None
-
-    def is_too_long() -> bool:
-        # Do not use `gathered` here: CPython appends in place only to a purely local string.
-        return depth > 0 and problem == TOO_LONG
-
-    for number, with_ends in _numbered_lines(text, is_too_long):
+    for number, with_ends in _numbered_lines(text):
         line = with_ends.strip("\r")
         if len(line) > MAX_ENTRY_CHARACTERS:
             if depth:
@@ -113,13 +108,13 @@ def entries(text: str) -> Iterator[Entry]:
             # The record is already too long, so only its end matters.
             continue
         is_comment = not depth and line.startswith(OTHER_COMMENTS)
-        found, depth, problem = _ungrouped(line, depth)
+        record, depth, problem = _ungrouped(line, depth)
         if is_comment and (depth or problem):
             depth = 0
             yield Entry(number, line)
             continue
         if len(gathered) <= MAX_ENTRY_CHARACTERS:
-            gathered += found
+            gathered += record
         if len(gathered) > MAX_ENTRY_CHARACTERS:
             problem = TOO_LONG
         if not depth and (problem or gathered.strip()):
@@ -128,19 +123,15 @@ def entries(text: str) -> Iterator[Entry]:
         yield Entry(start, gathered, "a ( is not closed")
 
 
-def _numbered_lines(text: str, is_too_long: Callable[[], bool]) -> Iterator[tuple[int, str]]:
-    """Yield the lines of a text lazily, because a list of them would use far more memory.
-
-    While the current record `is_too_long`, chunks that cannot contain its end are skipped.
-    """
+def _numbered_lines(text: str) -> Iterator[tuple[int, str]]:
+    """Yield the lines of a text lazily, because a list of them would use far more memory."""
     # Some DOS editors write a Ctrl-Z at the end of the file.
     text = text.removesuffix("\x1a")
     line_end, start, number = "\n" if "\n" in text else "\r", 0, 1
     while start < len(text):
         end = text.find(line_end, start + _SPLIT_CHARACTERS)
         chunk = text[start : len(text) if end < 0 else end]
-        if not is_too_long() or len(chunk) > MAX_ENTRY_CHARACTERS or "(" in chunk or ")" in chunk:
-            yield from enumerate(chunk.split(line_end), number)
+        yield from enumerate(chunk.split(line_end), number)
         start += len(chunk) + 1
         number += chunk.count(line_end) + 1
 
@@ -175,13 +166,13 @@ def _ungrouped(line: str, depth: int) -> tuple[str, int, str | None]:
 def without_other_comment(text: str) -> str | None:
     """Strip a `#`, `//`, `--` or `/*` comment from an entry; return None if it has none."""
     has_marker = any(marker in text for marker in OTHER_COMMENTS)
-    found = _OTHER_COMMENT.search(text) if has_marker else None
-    return None if found is None else text[: found.start()]
+    match = _OTHER_COMMENT.search(text) if has_marker else None
+    return None if match is None else text[: match.start()]
 
 
 def first_word(text: str) -> tuple[str, str]:
     """Return the first word of an entry, and what follows it."""
-    found = _WORD.match(text)
-    if found is None:
+    match = _WORD.match(text)
+    if match is None:
         raise ValueError("the line is incomplete")
-    return found[1], text[found.end() :]
+    return match[1], text[match.end() :]

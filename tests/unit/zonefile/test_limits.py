@@ -156,19 +156,16 @@ def test_each_alias_comment_has_its_line():
     assert [problem.line for problem in zone.problems] == [4, 6]
 
 
-def test_lines_of_one_word_are_counted_without_splitting_entries(monkeypatch):
+def test_lines_of_one_word_are_counted(monkeypatch):
     monkeypatch.setattr(limits, "MAX_RECORDS", 3)
     assert errors(read("a TXT (\n" + "word\n" * 9 + ")\n")) == []
-    split = record_splitting(monkeypatch, limits)
     assert errors(read("word\n" * 9))[0].endswith(":6:1: the zone exceeds the limit of 3 records")
-    assert "word" not in "".join(split)
 
 
-def test_a_file_that_is_included_many_times_is_split_once(monkeypatch):
-    split = record_splitting(monkeypatch, limits)
-    zone = read("$INCLUDE a\n" * 2000, a='a TXT ("text")\n' * 1000)
-    assert errors(zone) == ["a:1:1: the zone exceeds the limit of 1,000,000 records"]
-    assert len(split) == 2
+def test_a_file_counts_each_time_it_is_included(monkeypatch):
+    monkeypatch.setattr(limits, "MAX_RECORDS", 100)
+    zone = read("$INCLUDE a\n" * 20, a='a TXT ("text")\n' * 10)
+    assert errors(zone) == ["a:10:1: the zone exceeds the limit of 100 records"]
 
 
 def test_records_without_an_owner_count_before_a_parenthesis_too(monkeypatch):
@@ -190,13 +187,11 @@ def test_a_file_with_few_lines_is_not_split_to_count_its_records(monkeypatch):
     assert split == []
 
 
-def test_records_in_parentheses_are_counted_without_splitting_entries(monkeypatch):
+def test_records_in_parentheses_are_counted(monkeypatch):
     monkeypatch.setattr(limits, "MAX_RECORDS", 3)
-    split = record_splitting(monkeypatch, limits)
     assert errors(read(" TXT ( a\r\n b )\r\n" * 4)) == [
-        "shop.zone:11:1: the zone exceeds the limit of 3 records"
+        "shop.zone:8:1: the zone exceeds the limit of 3 records"
     ]
-    assert split == []
 
 
 def test_parentheses_in_comments_and_strings_are_not_counted_as_records(monkeypatch):
@@ -204,15 +199,14 @@ def test_parentheses_in_comments_and_strings_are_not_counted_as_records(monkeypa
     assert errors(read("a TXT (\n" + ' "(a)"\n b ; (comment)\n' * 4 + " )\n")) == []
 
 
-def test_generate_directives_are_counted_without_splitting_entries(monkeypatch):
+def test_generate_directives_are_counted(monkeypatch):
     monkeypatch.setattr(limits, "MAX_GENERATED", 3)
     directive = "$GENERATE 0-0 host$ A 192.0.2.1\n"
     assert errors(read(directive * 3)) == []
-    split = record_splitting(monkeypatch, limits)
     assert errors(read(directive * 4)) == [
         "shop.zone:7:1: the zone exceeds the limit of 3 records from $GENERATE"
     ]
-    assert split == []
+    assert errors(read("$GENERATE invalid\n" * 4))[0].endswith("3 records from $GENERATE")
 
 
 @pytest.mark.parametrize("end", [")", "( ) )", "x" * 300_001], ids=["simple", "nested", "long"])
@@ -220,13 +214,6 @@ def test_line_numbers_hold_after_a_record_of_very_many_lines(end):
     word = "x" * 99 + "\n"
     found = entries("a TXT (\n" + word * 10_000 + f"{end}\nwww A 192.0.2.1\n")
     assert [(each.line, each.problem) for each in found] == [(1, lines.TOO_LONG), (10_003, None)]
-
-
-def test_the_rest_of_a_long_record_is_not_split_into_lines():
-    text = "word\n" * 100_000 + ")"
-    found = list(lines._numbered_lines(text, lambda: True))
-    assert found[-1] == (100_001, ")")
-    assert len(found) < 20_000
 
 
 def test_an_oversized_txt_record_is_refused_unparsed(monkeypatch):
