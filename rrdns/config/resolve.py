@@ -123,7 +123,7 @@ def resolve(checked: ValidatedConfig, inputs: Inputs) -> ResolveResult:
     profiles = _profiles(report, maker, root, inputs)
     mta_sts = features.read_mta_sts(report, root, profiles, zones)
     taken = _taken(report, zones)
-    domains = DomainSet(report, taken, _expected_domains(root, inputs), inputs.earlier.domains)
+    domains = DomainSet(report, taken, _expected_domains(root, inputs))
     made_profiles = {made.path[1]: Profile(made.path[1], made.contents) for made in profiles}
     profile_names = list(made_profiles)
     for index, entry in enumerate(root.domains):
@@ -192,7 +192,7 @@ def resolve(checked: ValidatedConfig, inputs: Inputs) -> ResolveResult:
         read.lists,
         tuple(unsigned),
         whole.broken,
-        replace(whole.earlier, zones=config.zones, domains=read),
+        replace(whole.earlier, zones=config.zones),
         whole.states,
     )
 

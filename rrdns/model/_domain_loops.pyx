@@ -7,9 +7,6 @@ same names, which are used if this extension is not built.
 from cpython.bytearray cimport PyByteArray_AS_STRING, PyByteArray_GET_SIZE
 from cpython.buffer cimport PyBUF_SIMPLE, PyBUF_WRITABLE, PyBuffer_Release, PyObject_GetBuffer
 from cpython.bytes cimport PyBytes_AS_STRING, PyBytes_FromStringAndSize, PyBytes_GET_SIZE
-from cpython.dict cimport PyDict_Next
-from cpython.object cimport PyObject
-from cpython.tuple cimport PyTuple_GET_ITEM
 from libc.stdint cimport uint8_t, uint64_t
 from libc.string cimport memchr, memcmp
 
@@ -154,65 +151,6 @@ def strangers(bytearray blob, bytearray other, object slots, list numbers, Py_ss
     return found, start
 
 
-def tick(bytearray blob, object slots, bytearray ticks, list names, int number):
-    cdef const uint8_t *data = <const uint8_t *> PyByteArray_AS_STRING(blob)
-    cdef uint8_t *bits = <uint8_t *> PyByteArray_AS_STRING(ticks)
-    cdef Py_ssize_t octets = PyByteArray_GET_SIZE(blob), record, size, index, after = 0
-    cdef Py_buffer view
-    cdef uint8_t bit
-    cdef bytes name
-    cdef list others = [], again = []
-    if PyByteArray_GET_SIZE(ticks) <= octets >> 4:
-        raise ValueError("there are too few ticks")
-    PyObject_GetBuffer(slots, &view, PyBUF_SIMPLE)
-    try:
-        for index in range(len(names)):
-            name = names[index]
-            size = PyBytes_GET_SIZE(name)
-            # Most lists keep their order, so try the next record before hashing.
-            record = after
-            if octets - after < size + 2 or memcmp(data + after + 2, PyBytes_AS_STRING(name), size):
-                record = _find(
-                    data, octets, <const uint64_t *> view.buf, view.len // 8 - 1,
-                    <const uint8_t *> PyBytes_AS_STRING(name), size,
-                )
-            if record < 0:
-                others.append(index)
-                continue
-            after = record + 2 + size
-            bit = 1 << (record >> 1 & 7)
-            if bits[record >> 4] & bit:
-                again.append(index)
-                continue
-            bits[record >> 4] |= bit
-            if _number(data + record) != number:
-                others.append(index)
-    finally:
-        PyBuffer_Release(&view)
-    return others, again
-
-
-def unticked(bytearray blob, bytearray ticks, Py_ssize_t start):
-    cdef const uint8_t *data = <const uint8_t *> PyByteArray_AS_STRING(blob)
-    cdef const uint8_t *bits = <const uint8_t *> PyByteArray_AS_STRING(ticks)
-    cdef const uint8_t *stop
-    cdef Py_ssize_t end = PyByteArray_GET_SIZE(blob), last = min(end, start + BLOCK_OCTETS), record
-    cdef list found = []
-    if PyByteArray_GET_SIZE(ticks) <= end >> 4:
-        raise ValueError("there are too few ticks")
-    while start < last:
-        record = start
-        stop = <const uint8_t *> memchr(data + record + 2, 0, end - record - 2)
-        if stop == NULL:
-            raise ValueError("a record has no end")
-        start = stop + 1 - data
-        if not bits[record >> 4] >> (record >> 1 & 7) & 1:
-            found.append(
-                PyBytes_FromStringAndSize(<const char *> data + record + 2, start - record - 2)
-            )
-    return found, start
-
-
 cdef inline int _number(const uint8_t *record) noexcept nogil:
     return record[0] << 8 | record[1]
 
@@ -300,38 +238,3 @@ cdef inline bint _end_label(uint8_t *name, int label, int size) noexcept nogil:
         return False
     name[label] = octets
     return True
-
-
-# Comparisons for the shards of mappings (see `rrdns.model.shards`). They compare pointers only:
-# touching an object, even its reference count, would cost more than all the rest.
-
-
-def have_same_keys(dict one, dict other):
-    cdef Py_ssize_t at = 0, place = 0
-    cdef PyObject *key
-    cdef PyObject *same
-    while PyDict_Next(one, &at, &key, NULL) and PyDict_Next(other, &place, &same, NULL):
-        if key != same:
-            return False
-    return len(one) == len(other)
-
-
-def other_values(dict old, dict new):
-    cdef Py_ssize_t at = 0, place = 0
-    cdef PyObject *key
-    cdef PyObject *value
-    cdef PyObject *before
-    cdef list found = []
-    while PyDict_Next(new, &at, &key, &value) and PyDict_Next(old, &place, NULL, &before):
-        if value != before:
-            found.append(<object> key)
-    return found
-
-
-def other_places(tuple old, tuple new):
-    cdef Py_ssize_t place
-    cdef list found = []
-    for place in range(min(len(old), len(new))):
-        if PyTuple_GET_ITEM(old, place) != PyTuple_GET_ITEM(new, place):
-            found.append(place)
-    return found

@@ -2,6 +2,7 @@
 
 from collections.abc import Collection, Iterator, Mapping
 from contextlib import suppress
+from itertools import islice
 from typing import NamedTuple
 
 from rrdns.model.domain_loops import strangers
@@ -32,6 +33,18 @@ class Changes(NamedTuple):
             else:
                 put[name] = now
         return cls(put, drop)
+
+
+def rebased(new: DomainMap, old: DomainMap) -> DomainMap:
+    """Return a map equal to `new`, which shares the blocks of `old` if few domains differ.
+
+    Maps that share their blocks are cheap to compare, so only the changes are saved and published.
+    """
+    changes = list(islice(differences(old, new), old.space + 1))
+    if not old or len(changes) > old.space:
+        return new
+    put = {name: now for name, _, now in changes if now is not None}
+    return old.changed(put, [name for name, _, now in changes if now is None])
 
 
 def differences(

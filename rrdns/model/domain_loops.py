@@ -8,14 +8,10 @@ import re
 from array import array
 from collections import Counter
 from collections.abc import Iterator, Mapping
-from itertools import compress, count
-from operator import is_, is_not
-from typing import TypeAlias, TypeVar
+from typing import TypeAlias
 
 from rrdns.model.names import Name
 
-Key = TypeVar("Key")
-Value = TypeVar("Value")
 Slots: TypeAlias = "array[int]"
 
 TAG = 0xFFFFFFFF_00000000
@@ -74,44 +70,6 @@ def strangers(
     return changed_names, end
 
 
-def tick(
-    blob: bytearray, slots: Slots, ticks: bytearray, names: list[Name], number: int, /
-) -> tuple[list[int], list[int]]:
-    """Mark the records of `names` as seen in `ticks`, a bitmap with a bit per two bytes of `blob`.
-
-    Returns two lists of indexes into `names`: the names that have no record or a profile other than
-    `number`, and the names that were already marked (duplicates).
-    """
-    others: list[int] = []
-    duplicates: list[int] = []
-    for index, name in enumerate(names):
-        record = find(blob, slots, name)
-        if record >= 0 and is_ticked(ticks, record):
-            duplicates.append(index)
-            continue
-        if record >= 0:
-            ticks[record >> 4] |= 1 << (record >> 1 & 7)
-        if record < 0 or number_of(blob, record) != number:
-            others.append(index)
-    return others, duplicates
-
-
-def unticked(blob: bytearray, ticks: bytearray, start: int, /) -> tuple[list[Name], int]:
-    """Return the names in one batch of records not marked in `ticks`, and the next offset."""
-    names, end = some_names(blob, start, len(blob))
-    unmarked = []
-    for name in names:
-        if not is_ticked(ticks, start):
-            unmarked.append(name)
-        start += 2 + len(name)
-    return unmarked, end
-
-
-def is_ticked(ticks: bytearray, record: int) -> bool:
-    """Return whether the record at this blob offset is marked as seen in the bitmap."""
-    return bool(ticks[record >> 4] >> (record >> 1 & 7) & 1)
-
-
 def find(blob: bytearray, slots: Slots, name: Name) -> int:
     """Return the offset of a name's record in `blob`, or -1 if it is absent."""
     mask = len(slots) - 1
@@ -142,21 +100,3 @@ def some_names(blob: bytearray, start: int, end: int) -> tuple[list[Name], int]:
 def number_of(blob: bytearray, record: int) -> int:
     """Return the profile number stored in the record at this blob offset."""
     return blob[record] << 8 | blob[record + 1]
-
-
-# --- Comparing the shards of two mappings -----------------------------------------------------
-
-
-def have_same_keys(one: dict[Key, Value], other: dict[Key, Value], /) -> bool:
-    """Return whether two dicts have the same objects as keys, in the same order."""
-    return len(one) == len(other) and all(map(is_, one, other))
-
-
-def other_values(old: dict[Key, Value], new: dict[Key, Value], /) -> list[Key]:
-    """Return the keys whose values are not identical; both dicts need the same key order."""
-    return list(compress(new, map(is_not, old.values(), new.values())))
-
-
-def other_places(old: tuple[object, ...], new: tuple[object, ...], /) -> list[int]:
-    """Return the indexes at which two tuples of equal length hold non-identical objects."""
-    return list(compress(count(), map(is_not, old, new)))

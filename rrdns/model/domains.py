@@ -148,9 +148,10 @@ class DomainMap(Mapping[Name, Profile]):
 
     # --- Deriving a changed map from this one -------------------------------------------------
 
-    def has_space(self, more: int) -> bool:
-        """Return whether `more` changes fit into the map's overlay without repacking the map."""
-        return len(newer_domains(self)) + more <= _FEW_NEWER + self._count // 32
+    @property
+    def space(self) -> int:
+        """The number of further changes that fit into the overlay without repacking the map."""
+        return _FEW_NEWER + self._count // 32 - len(newer_domains(self))
 
     def changed(self, put: Mapping[Name, Profile], drop: Collection[Name] = ()) -> "DomainMap":
         """Return a copy with the domains of `put` added or updated, and those of `drop` removed.
@@ -175,7 +176,7 @@ class DomainMap(Mapping[Name, Profile]):
             del changes[name]
         newer = newer_domains(self).changed(changes, gone)
         updated = DomainMap(self.blob, self.slots, self.profiles, count, newer)
-        return updated if updated.has_space(0) else updated.settled()
+        return updated if updated.space >= 0 else updated.settled()
 
     def with_profiles(self, profiles: Mapping[str, Profile]) -> "DomainMap":
         """Return a copy in which each profile is replaced by its namesake in `profiles`."""

@@ -1,6 +1,6 @@
 """Reads serials and compares packed hosted zones without decoding their records."""
 
-from rrdns.model.packed_zones import HEAD, IS_PARTIAL, IS_SERIAL_GIVEN, soa_end
+from rrdns.model.packed_zones import HEAD, IS_SERIAL_GIVEN, soa_end
 
 # A SOA ends in five 4-byte numbers, of which the serial is the first.
 _NUMBERS_BYTES = 20
@@ -10,11 +10,6 @@ def serial_in(data: bytes) -> int:
     """Return the serial of a zone."""
     at = soa_end(data) - _NUMBERS_BYTES
     return int.from_bytes(data[at : at + 4], "big")
-
-
-def serial_of(data: bytes) -> tuple[int, bool] | None:
-    """Return a packed zone's serial and whether its source set it; None if the zone is partial."""
-    return None if data[0] & IS_PARTIAL else (serial_in(data), bool(data[0] & IS_SERIAL_GIVEN))
 
 
 def have_same_records(one: bytes, other: bytes) -> bool:

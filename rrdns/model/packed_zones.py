@@ -243,11 +243,6 @@ def is_from(data: bytes, profile: str, file: str) -> bool:
     return data.startswith(packed_origin(profile, file), HEAD.unpack_from(data)[3])
 
 
-def trailer_contains(data: bytes, text: bytes) -> bool:
-    """Return whether bytes occur in a zone's profile name, file name or replaced RRsets."""
-    return data.find(text, HEAD.unpack_from(data)[3]) >= 0
-
-
 def whole_of(data: bytes) -> HostedZoneInfo:
     """Decode a packed zone's trailer: its profile, its file, and the RRsets that were replaced."""
     profile, at = _text_at(data, HEAD.unpack_from(data)[3])

@@ -6,16 +6,12 @@ also makes two versions cheap to compare. `OrderedShards` does the same for keys
 and that are rarely added or removed.
 """
 
-from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
-from contextlib import suppress
-from itertools import chain, islice, starmap
+from collections.abc import Collection, Iterable, Iterator, Mapping
+from itertools import chain, compress, islice, starmap
+from operator import is_, is_not
 from typing import Any, TypeVar, cast
 
-from rrdns.model.domain_loops import have_same_keys, other_places, other_values
 from rrdns.model.names import Name
-
-with suppress(ImportError):
-    from rrdns.model._domain_loops import have_same_keys, other_places, other_values
 
 Key = TypeVar("Key")
 Value = TypeVar("Value")
@@ -83,30 +79,6 @@ class Shards(Mapping[Name, Value]):
         updated = Shards(tuple(parts), count)
         return updated if count <= _MAX_NAMES_PER_SHARD * len(parts) else Shards.of(updated)
 
-    def each(self, change: Callable[[dict[Name, Value]], dict[Name, Value]]) -> "Shards[Value]":
-        """Return a copy with `change` applied to each shard; `change` must keep the keys."""
-        return Shards(tuple(map(change, self.parts)), self._count)
-
-    def revised(
-        self,
-        before: "Shards[Value]",
-        change: Callable[[dict[Name, Value], dict[Name, Value]], dict[Name, Value]],
-    ) -> "Shards[Value]":
-        """Return a copy with `change` applied to each shard that differs from that of `before`.
-
-        `change` is called with the new and the old shard, and must keep the new shard's keys.
-        """
-        parts, others = list(self.parts), before.parts
-        if self.mask != before.mask:
-            others = tuple(
-                {name: before[name] for name in part if name in before} for part in parts
-            )
-        for number in other_places(others, self.parts):
-            revised_part = change(parts[number], others[number])
-            # Reuse the old shard if equal: callers detect changes by identity.
-            parts[number] = others[number] if revised_part == others[number] else revised_part
-        return Shards(tuple(parts), self._count)
-
 
 class OrderedShards(Mapping[Key, Value]):
     """An immutable mapping that keeps its key order; `parts` holds consecutive slices of it.
@@ -166,10 +138,7 @@ class OrderedShards(Mapping[Key, Value]):
 
 
 def differing(old: Mapping[Key, Value], new: Mapping[Key, Value]) -> list[Key]:
-    """Return the keys that were added or removed, or whose values are not identical.
-
-    This takes a few nanoseconds for each key if both have the same keys in the same order.
-    """
+    """Return the keys that were added or removed, or whose values are not identical."""
     return list(each_differing(old, new))
 
 
@@ -187,8 +156,7 @@ def each_differing(old: Mapping[Key, Value], new: Mapping[Key, Value]) -> Iterab
 
 def _changed_shards(old: Any, new: Any) -> Iterator[tuple[dict[Any, Any], dict[Any, Any]]]:
     """Return the (old, new) pairs of shards that are not identical: usually one or two."""
-    places = other_places(old.parts, new.parts)
-    return ((old.parts[place], new.parts[place]) for place in places)
+    return compress(zip(old.parts, new.parts, strict=True), map(is_not, old.parts, new.parts))
 
 
 def only_in_one(old: Mapping[Key, Value], new: Mapping[Key, Value]) -> list[Key]:
@@ -197,7 +165,7 @@ def only_in_one(old: Mapping[Key, Value], new: Mapping[Key, Value]) -> list[Key]
         return []
     if isinstance(old, Shards) and isinstance(new, Shards) and old.mask == new.mask:
         # Skip shards with identical keys, which is common when many zones change only in content.
-        parts = (each for each in _changed_shards(old, new) if not have_same_keys(*each))
+        parts = (each for each in _changed_shards(old, new) if not _have_same_keys(*each))
         return list(chain.from_iterable(one.keys() ^ other.keys() for one, other in parts))
     if isinstance(old, OrderedShards) and isinstance(new, OrderedShards):
         same = old.places is new.places
@@ -206,8 +174,13 @@ def only_in_one(old: Mapping[Key, Value], new: Mapping[Key, Value]) -> list[Key]
 
 
 def _differing(old: Mapping[Key, Value], new: Mapping[Key, Value]) -> list[Key]:
-    if type(old) is dict and type(new) is dict and have_same_keys(old, new):
-        return other_values(old, new)
+    if type(old) is dict and type(new) is dict and _have_same_keys(old, new):
+        return list(compress(new, map(is_not, old.values(), new.values())))
     missing = cast("Value", _MISSING)
     changed_keys = [key for key, value in new.items() if old.get(key, missing) is not value]
     return changed_keys + [key for key in old if key not in new]
+
+
+def _have_same_keys(one: dict[Key, Value], other: dict[Key, Value]) -> bool:
+    """Return whether two dicts have the same objects as keys, in the same order."""
+    return len(one) == len(other) and all(map(is_, one, other))

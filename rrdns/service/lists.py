@@ -20,7 +20,7 @@ from rrdns.config.lists.name_validation import note_contested, read_texts
 from rrdns.config.lists.reserved_names import taken_by
 from rrdns.config.lists.shrinking import lost, why_held_back
 from rrdns.features.domain_sources.model import API
-from rrdns.model.domain_changes import Changes
+from rrdns.model.domain_changes import Changes, rebased
 from rrdns.model.domains import NO_DOMAINS, DomainMap, have_same_blocks
 from rrdns.model.errors import ConfigError
 from rrdns.model.names import Name
@@ -197,7 +197,7 @@ class DomainLists(Component):
         """
         async with self.changing:
             config = loaded.config
-            lists = dict(loaded.lists)
+            lists = await in_background(self._rebased_files, loaded)
             others = config.sources.others
             former = await self._former_lists(others)
             found = await asyncio.gather(
@@ -206,10 +206,8 @@ class DomainLists(Component):
             lists |= {source.name: each.domains for source, each in zip(others, found, strict=True)}
 
             def make(before: Config) -> Config:
-                made = config
-                if others:
-                    domains = fitted(DomainMap.of(before.domains), config.profiles, ())
-                    made = replace(config, domains=followed(domains, self.lists, lists))
+                domains = fitted(DomainMap.of(before.domains), config.profiles, ())
+                made = replace(config, domains=followed(domains, self.lists, lists))
                 for complete in self.completions:
                     made = complete(made)
                 if not accept and (problems := lost(before, made)):
@@ -235,6 +233,13 @@ class DomainLists(Component):
                     # rejected for an unknown profile may be valid now.
                     following.refresh()
         await self.kept_lists.keep_files(loaded, self.lists)
+
+    def _rebased_files(self, loaded: LoadResult) -> dict[str, DomainMap]:
+        profiles = loaded.config.profiles
+        return {
+            name: rebased(domains, fitted(self.lists.get(name, NO_DOMAINS), profiles, ()))
+            for name, domains in loaded.lists.items()
+        }
 
     async def _former_lists(self, sources: Sequence[Source]) -> dict[str, str]:
         """Map each source's name to the name of its existing list, in memory or on disk."""
@@ -298,8 +303,8 @@ class DomainLists(Component):
 
     async def _take(self, source: Source, texts: "Texts") -> SourceState:
         await self.first.may_take.wait()
-        config, known = self._publisher.config, self.lists[source.name]
-        read = partial(read_texts, texts, config.profiles, source.profile, _taken(config), known)
+        config = self._publisher.config
+        read = partial(read_texts, texts, config.profiles, source.profile, _taken(config))
         new, odd = await in_background(read)
         async with self.changing:
             # A reload may have changed the configuration while the list was parsed.
@@ -308,6 +313,7 @@ class DomainLists(Component):
             if len(config.profiles) > 1:
                 await in_background(note_contested, odd, self.lists, source.name, new)
             old, max_shrink = self.lists[source.name], config.sources.max_shrink
+            new = await in_background(rebased, new, old)
             why = await in_background(why_held_back, old, new, max_shrink, config.zones)
             if why is None:
                 self._held.pop(source.name, None)

@@ -5,14 +5,14 @@ import logging
 import signal
 import time
 from collections.abc import Awaitable, Callable, Container, Iterable, Mapping, Sequence
-from contextlib import AsyncExitStack, closing, suppress
+from contextlib import AsyncExitStack, closing
 from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING
 
 from rrdns.config.changes import changes
 from rrdns.config.files.loader import LoadResult, Recall, load
-from rrdns.config.files.reading import Reader, Stamp, stamp
+from rrdns.config.files.reading import Reader, Stamp
 from rrdns.config.files.watch import Watcher
 from rrdns.config.lists.shrinking import Counts
 from rrdns.features.whole_zones.model import KnownFile, LoadCache
@@ -21,7 +21,7 @@ from rrdns.model.names import Name
 from rrdns.model.settings import Config
 from rrdns.model.snapshot import Snapshot
 from rrdns.process.tasks import Tasks
-from rrdns.process.threads import in_background, run_in_thread
+from rrdns.process.threads import in_background
 from rrdns.selection.overrides import released
 from rrdns.service.accepted_zones import with_kept_zones
 from rrdns.service.component import Component
@@ -34,9 +34,6 @@ if TYPE_CHECKING:
 
 _log = logging.getLogger("rrdns")
 
-# With at least this many zone files, a reload publishes changed profiles before it checks the zone
-# files.
-MANY_FILES = 1000
 _LEVELS = {
     Severity.ERROR: logging.ERROR,
     Severity.WARNING: logging.WARNING,
@@ -138,7 +135,6 @@ class Reloads(Component):
             self._notify_systemd(f"RELOADING=1\nMONOTONIC_USEC={time.monotonic_ns() // 1000}")
             before, answered = self._publisher.config, self._publisher.table.snapshot
             try:
-                await self._put_profiles_first(accept)
                 loaded = await self._load(accept)
             except RrdnsError as error:
                 return self._refuse(str(error))
@@ -167,25 +163,6 @@ class Reloads(Component):
 
     def _recall(self, accept: Container[str]) -> Recall:
         return lambda _, name: None if name in accept else self._domain_lists.lists.get(name)
-
-    async def _put_profiles_first(self, accept: Container[str]) -> None:
-        """Publish changed profiles early, because checking very many zone files is slow."""
-        before, known = self._publisher.config, self._known_with_zones()
-        path = before.path
-        if len(known.files) < MANY_FILES or self.files.get(path) == await run_in_thread(
-            stamp, path
-        ):
-            return
-        from rrdns.features.whole_zones.profile_reload import load_without_files
-
-        with suppress(RrdnsError):
-            # Errors can be ignored here: the full reload that follows reports them.
-            recall = self._recall(accept)
-            loaded = await in_background(partial(load_without_files, before, recall, known))
-            if loaded is not None:
-                await self._load_features(loaded.config)
-                await self._domain_lists.take_over(loaded, accept=bool(accept))
-                self.known = without_zones(loaded.known)
 
     async def _load(self, accept: Container[str]) -> LoadResult:
         path, recall = self._publisher.config.path, self._recall(accept)

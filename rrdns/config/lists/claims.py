@@ -65,7 +65,7 @@ def followed(domains: DomainMap, old: Lists, new: Lists) -> DomainMap:
         before, now = old.get(source, NO_DOMAINS), new.get(source, NO_DOMAINS)
         for name, _, _ in differences(before, now):
             names.add(name)
-            if not domains.has_space(len(names)):
+            if len(names) > domains.space:
                 return merged(new)
     return updated(new, domains, names)
 

@@ -4,7 +4,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import partial
 from operator import itemgetter
-from typing import NamedTuple, Protocol, TypeAlias
+from typing import NamedTuple, Protocol
 
 from rrdns.config.lists.domains import MAX_REPORTED, DomainList, parse_domain_file, parse_names
 from rrdns.config.lists.reserved_names import refused_names
@@ -12,14 +12,12 @@ from rrdns.config.lists.websites import about_websites, websites
 from rrdns.config.lists.wrong_file import what_else
 from rrdns.config.report import Place, Report
 from rrdns.config.schema import DomainsModel
-from rrdns.model.domain_revision import DiffTooLargeError, Revision
-from rrdns.model.domains import NO_DOMAINS, DomainMap, DomainMapBuilder
+from rrdns.model.domains import DomainMap, DomainMapBuilder
 from rrdns.model.errors import Problem, Severity
 from rrdns.model.names import Name, to_text
 from rrdns.model.zones import Profile
 
 Locate = Callable[[int], Place]
-Builder: TypeAlias = DomainMapBuilder | Revision
 
 # The keys of an item of `domains` that say where its domain names come from.
 _ORIGINS = ("names", "file", "zone_files", "primaries")
@@ -35,9 +33,6 @@ class ReadDomains(NamedTuple):
 
     domains: DomainMap
     lists: Mapping[str, DomainMap]
-
-
-NOTHING_READ = ReadDomains(NO_DOMAINS, {})
 
 
 class _Source(Protocol):
@@ -101,25 +96,16 @@ class DomainSet:
     Errors in the lines of domain files go to `bad_lines`, not to the configuration's report.
 
     `taken` maps the names that cannot be filtered domains to the reason. `expected` is an estimate
-    of the number of domains. If little has changed since the `earlier` result, the new one shares
-    its memory.
+    of the number of domains.
     """
 
-    def __init__(
-        self,
-        report: Report,
-        taken: Mapping[Name, str],
-        expected: int = 0,
-        earlier: ReadDomains = NOTHING_READ,
-    ) -> None:
+    def __init__(self, report: Report, taken: Mapping[Name, str], expected: int = 0) -> None:
         self.report = report
         self.taken = taken
         self.bad_lines: list[Problem] = []
-        self._expected = expected
-        self._earlier = earlier
         self._lists: list[_List] = []
-        self._all: Builder = DomainMapBuilder()
-        self._by_source: dict[str, Builder] = {}
+        self._all = DomainMapBuilder(expected)
+        self._by_source: dict[str, DomainMapBuilder] = {}
 
     def add(
         self,
@@ -173,41 +159,17 @@ class DomainSet:
 
     def finish(self) -> ReadDomains:
         """Read all lists, report their bad lines, and return the domains."""
-        try:
-            result = self._revise()
-        except DiffTooLargeError:
-            result = self._read(DomainMapBuilder(self._expected), lambda _: DomainMapBuilder())
-        self._report_problems()
-        return result
-
-    def _revise(self) -> ReadDomains:
-        """Read the lists as changes to the previous load; may raise DiffTooLargeError."""
-        earlier, lists = self._earlier
-        profiles = {each.profile.name: each.profile for each in self._lists if each.profile}
-        if not all(profile.name in profiles for profile in earlier.profiles):
-            raise DiffTooLargeError
-        return self._read(
-            Revision(earlier.with_profiles(profiles)),
-            lambda source: Revision(lists.get(source, NO_DOMAINS).with_profiles(profiles)),
-        )
-
-    def _read(self, everything: Builder, part: Callable[[str], Builder]) -> ReadDomains:
-        """Read all lists into the builder `everything`, and into one builder per source.
-
-        `part(source)` makes the builder for a source.
-        """
         sources = list(dict.fromkeys(each.source for each in self._lists))
         # With a single source, its domain map is the merged map, so no separate one is built.
-        self._by_source = {source: part(source) for source in sources if len(sources) > 1}
-        self._all = everything
+        self._by_source = {source: DomainMapBuilder() for source in sources if len(sources) > 1}
         for each in self._lists:
-            each.names, each.bad, each.twice, each.taken = 0, _Lines(), _Lines(), _Lines()
             try:
                 for piece in each.read():
                     self._add(each, piece)
             except ValueError as error:
                 self.report.error(each.item, f"limit exceeded: {error}")
-        domains = everything.build()
+        self._report_problems()
+        domains = self._all.build()
         lists = {source: builder.build() for source, builder in self._by_source.items()}
         return ReadDomains(domains, lists or dict.fromkeys(sources, domains))
 

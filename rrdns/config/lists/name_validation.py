@@ -7,8 +7,7 @@ from rrdns.config.lists.claims import Lists, claim, contested
 from rrdns.config.lists.domains import MAX_REPORTED, count_lines, parse_domain_file, parse_texts
 from rrdns.config.lists.reserved_names import refused_names
 from rrdns.config.lists.websites import about_websites, websites
-from rrdns.model.domain_revision import DiffTooLargeError, Revision
-from rrdns.model.domains import NO_DOMAINS, DomainMap, DomainMapBuilder
+from rrdns.model.domains import DomainMap, DomainMapBuilder
 from rrdns.model.names import Name, to_text
 from rrdns.model.texts import printable
 from rrdns.model.zones import Profile
@@ -32,32 +31,14 @@ def read_texts(
     profiles: Mapping[str, Profile],
     default: str,
     taken: Mapping[Name, str],
-    known: DomainMap = NO_DOMAINS,
 ) -> tuple[DomainMap, RejectedNames]:
     """Parse lists with one domain per line; return the domains and the rejected names.
 
     `texts` is keyed by profile name, and None stands for the profile `default`. Names are rejected
-    if they are invalid, are in `taken`, or have an unknown profile. If little has changed since the
-    `known` list, the result shares its memory.
+    if they are invalid, are in `taken`, or have an unknown profile.
     """
-    try:
-        revision = Revision(known)
-        odd = _read_into(revision, texts, profiles, default, taken)
-        return revision.build(), odd
-    except DiffTooLargeError:
-        builder = DomainMapBuilder(sum(count_lines(text) for text in texts.values()))
-        odd = _read_into(builder, texts, profiles, default, taken)
-        return builder.build(), odd
-
-
-def _read_into(
-    builder: DomainMapBuilder | Revision,
-    texts: Mapping[str | None, bytes],
-    profiles: Mapping[str, Profile],
-    default: str,
-    taken: Mapping[Name, str],
-) -> RejectedNames:
-    odd = RejectedNames()
+    builder = DomainMapBuilder(sum(count_lines(text) for text in texts.values()))
+    rejected = RejectedNames()
     for name, text in texts.items():
         profile = profiles.get(default if name is None else name)
         if profile is None:
@@ -67,18 +48,18 @@ def _read_into(
             reason = f"there is no profile {shown} (named in the second column for {count} domains)"
             if parse_texts([shown]).names:
                 reason = f"{shown} is in the second column: put the domains in the first column"
-            odd.note([reason], count)
+            rejected.note([reason], count)
             continue
         for piece in parse_domain_file(text):
             names = piece.names
-            odd.note([f"line {line}: {message}" for line, message in piece.errors])
+            rejected.note([f"line {line}: {message}" for line, message in piece.errors])
             if refused := refused_names(names, taken):
-                odd.note(list(refused.values()))
+                rejected.note(list(refused.values()))
                 names = [each for each in names if each not in refused]
             duplicates = builder.add(names, profile)
             if len(texts) > 1:
                 others = ((names[index], builder.get(names[index])) for index in duplicates)
-                odd.note(
+                rejected.note(
                     [
                         f"{_shown(each)} is also listed with the profile {other.name}, which takes"
                         " precedence"
@@ -86,13 +67,13 @@ def _read_into(
                         if other is not None and other.name != profile.name
                     ]
                 )
-    return odd
+    return builder.build(), rejected
 
 
-def note_contested(odd: RejectedNames, lists: Lists, source: str, domains: DomainMap) -> None:
-    """Record in `odd` the `domains` to which an earlier source assigns a different profile."""
+def note_contested(rejected: RejectedNames, lists: Lists, source: str, domains: DomainMap) -> None:
+    """Record in `rejected` the `domains` to which an earlier source assigns a different profile."""
     for name, other in contested(lists, source, domains):
-        odd.note(
+        rejected.note(
             [f"{_shown(name)} already has the profile {other.profile.name} from {other.source}"]
         )
 

@@ -17,14 +17,11 @@ from rrdns.features.primaries.model import HostedZoneState, PrimarySettings, Pri
 from rrdns.features.primaries.overlay import expired_zone, fed_zone
 from rrdns.features.primaries.versions import Version
 from rrdns.features.primaries.zone_state import PrimaryZone, ZoneStatus
-from rrdns.features.whole_zones.fast_reader import cover_of
 from rrdns.features.whole_zones.mail_warnings import remarks
-from rrdns.features.whole_zones.packed_overlay import change_of, under_changes
 from rrdns.features.whole_zones.replacing import with_packed, with_zones
 from rrdns.model.domains import DomainMap
 from rrdns.model.names import Name, to_text
 from rrdns.model.settings import Config
-from rrdns.model.shards import Shards
 from rrdns.model.zone_map import packed_zones
 from rrdns.model.zones import Profile, Zone
 
@@ -100,36 +97,22 @@ class PrimaryZones:
         return config
 
     def _same(self, config: Config, feed: PrimarySource) -> Mapping[Name, bytes]:
-        """Return the packed zones of the active configuration that `config` can reuse.
-
-        If the profile changed, zones are patched where possible instead of being rebuilt.
-        """
+        """Return the packed zones of the active configuration that `config` can reuse."""
         before, name = self.active_config, feed.profile
         if before is None or name in before.signed or name in config.signed:
             return {}
         old = next((each for each in before.intake.feeds if each.name == feed.name), None)
         if old is None or old.profile != name:
             return {}
-        terms = (before.profiles[name], old.overlay), (config.profiles[name], feed.overlay)
-        change = None
-        if _terms(*terms[0]) != _terms(*terms[1]):
-            change = change_of(*(cover_of(*each) for each in terms))
-            if change is None:
-                return {}
+        if _terms(before.profiles[name], old.overlay) != _terms(
+            config.profiles[name], feed.overlay
+        ):
+            return {}
         had = old.zones if old.catalog is None else self._active_members.get(old.catalog, ())
         packed, served = packed_zones(before.zones), frozenset(had)
-        same = {
+        return {
             apex: packed[apex] for apex in self._zones(feed) if apex in served and apex in packed
         }
-        if change is None:
-            return same
-        held = {apex: self.held.get(apex, NOTHING) for apex in same}
-        has_one = {apex: data for apex, data in same.items() if held[apex].octets is not None}
-        with_remarks = {apex for apex in has_one if held[apex].remarks}
-        patched, left = under_changes(
-            Shards.of(has_one), {change.new.profile: change}, with_remarks
-        )
-        return patched.changed({}, left)
 
     def adopt(self, config: Config) -> None:
         """Record `config` as the active configuration."""

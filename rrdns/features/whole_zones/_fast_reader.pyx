@@ -5,8 +5,6 @@ Python reader, so this module reports no errors and no warnings.
 """
 
 from cpython.bytes cimport PyBytes_AS_STRING, PyBytes_FromStringAndSize, PyBytes_GET_SIZE
-from cpython.dict cimport PyDict_GetItem, PyDict_Next
-from cpython.object cimport PyObject
 from cpython.unicode cimport PyUnicode_AsUTF8AndSize
 from libc.stdint cimport uint8_t, uint32_t, uint64_t
 from libc.string cimport memchr, memcmp, memcpy
@@ -40,9 +38,7 @@ cdef enum:
     HAS_WILDCARDS = 1
     HAS_CUTS = 2
     IS_SERIAL_GIVEN = 8
-    IS_PARTIAL = 32
     HEAD_OCTETS = 16
-    SET_HEAD = 12
     SOA_NUMBERS = 5
 
 cdef enum result_t:
@@ -154,10 +150,10 @@ def pack_plain(
     put(&rest, <const uint8_t *> PyBytes_AS_STRING(profile), PyBytes_GET_SIZE(profile))
     put16(&rest, <uint32_t> shown_size)
     put(&rest, <const uint8_t *> shown, shown_size)
-    if not cover(&rest, over, mname, [], &is_replaced):
+    if not cover(&rest, over, mname, &is_replaced):
         return None
     made = made_in(made_octets)
-    if not write_zone(&made, &rest, mname, IS_SERIAL_GIVEN):
+    if not write_zone(&made, &rest, mname):
         return None
     return (
         PyBytes_FromStringAndSize(<const char *> apex, apex_size),
@@ -170,4 +166,3 @@ include "native/entries.pxi"
 include "native/values.pxi"
 include "native/sets.pxi"
 include "native/octets.pxi"
-include "native/recover.pxi"

@@ -55,7 +55,6 @@ class HostedZoneFiles:
     terms: dict[str, str] = field(default_factory=dict)
     apexes: dict[str, Name] = field(default_factory=dict)
     covers: dict[str, Cover | None] = field(default_factory=dict)
-    patterns: dict[str, str] = field(default_factory=dict)
     warnings: dict[str, tuple[Problem, ...]] = field(default_factory=dict)
     states: dict[str, SourceState] = field(default_factory=dict)
     included: set[str] = field(default_factory=set)
@@ -68,7 +67,7 @@ class HostedZoneFiles:
             self.notes,
             self.broken,
             self.states,
-            PreviousLoad({}, self.terms, self.apexes, self.warnings, self.covers, self.patterns),
+            PreviousLoad({}, self.terms, self.apexes, self.warnings, self.covers),
         )
 
     def add(self, zone: Zone, signed: Collection[Name | str]) -> None:
@@ -134,7 +133,6 @@ def read_whole_zones(
         count, broken = 0, len(result.broken)
         cover = None if profile.name in signed else cover_of(profile, overlay)
         result.covers[profile.name] = cover
-        result.patterns[entry.zone_files] = profile.name
         maker = _Maker(report.document, result, profile, overlay, signed, digest, earlier, cover)
         skipped, place, has_others = [], report.at("domains", index, "zone_files"), False
         unread = Report(report.document)

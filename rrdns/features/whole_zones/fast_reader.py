@@ -62,14 +62,12 @@ with suppress(ImportError):
 class Cover:
     """The packed records that a profile overlays on each of its hosted zones.
 
-    `profile` is its name as encoded by `packed_origin`. `nameservers` is the packed NS RRset for
-    zones that have none.
+    `profile` is its name as encoded by `packed_origin`.
     """
 
     profile: bytes
     sets: Covers
     mname: Name | None
-    nameservers: bytes
 
     def pack(
         self, data: bytes, file: str, *, skips_others: bool = False
@@ -112,4 +110,4 @@ def cover_of(profile: Profile, parts: Collection[str]) -> Cover | None:
         at = sum(place in ((b"", NS), (b"", MX)) for place in places)
         sets.insert(at, (None, MX, packed_set(apex[MX])))
     mname = profile.contents.soa.mname if NAMESERVERS in parts else None
-    return Cover(packed_origin(profile.name), tuple(sets), mname, packed_set(apex.get(NS, own)))
+    return Cover(packed_origin(profile.name), tuple(sets), mname)

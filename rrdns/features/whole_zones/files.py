@@ -54,7 +54,6 @@ class ZoneFiles:
         self.earlier = known.earlier
         self.sha256_with = known.sha256_with
         self._read: dict[str, KnownFile] = {}
-        self._digest = b""
 
     def find(self, pattern: str) -> Iterator[HostedZoneFile]:
         """Yield the files that match a `zone_files` pattern.
@@ -105,13 +104,11 @@ class ZoneFiles:
         """Return the cache for the next load."""
         for file in resolved.broken_zones:
             self._read.pop(file, None)
-        kept, sha256_with = self._known.kept, self.sha256_with
-        return LoadCache(self._read, resolved.earlier, kept, sha256_with, self._digest)
+        return LoadCache(self._read, resolved.earlier, self._known.kept, self.sha256_with)
 
     def digest(self) -> bytes:
         """Return a digest of all files that were read; empty if there are none."""
-        self._digest = digest_of(self._read)
-        return self._digest
+        return digest_of(self._read)
 
     def _again(self, shown: str, some: Sequence[str]) -> HostedZoneFile:
         """Read a file again because its profile changed; also read ahead the rest of its batch."""
@@ -193,8 +190,8 @@ def read_changed(paths: Iterable[str], known: LoadCache, reader: Reader) -> Chan
         stamps[path], files[shown] = at, _known_file(path, at, found.data)
         apex, zones[apex] = made
     files = {**known.files, **files}
-    known = replace(known, files=files, digest=digest_of(files))
-    return ChangedZones(zones, known, stamps, known.sha256_with(known.digest))
+    known = replace(known, files=files)
+    return ChangedZones(zones, known, stamps, known.sha256_with(digest_of(files)))
 
 
 def digest_of(files: Mapping[str, KnownFile]) -> bytes:

@@ -4,7 +4,6 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, NamedTuple, TypeAlias
 
-from rrdns.config.lists.domain_set import NOTHING_READ, ReadDomains
 from rrdns.config.zones import FileRecords
 from rrdns.model.errors import Problem, Severity
 from rrdns.model.names import Name
@@ -49,13 +48,12 @@ FindFiles: TypeAlias = Callable[[str], Iterable[HostedZoneFile]]
 
 @dataclass(frozen=True, slots=True)
 class PreviousLoad:
-    """The result of the previous load, which lets the next one skip unchanged zones and domains.
+    """The result of the previous load, which lets the next one skip unchanged zones.
 
     - `terms`: for each profile, a digest of the settings that affect its zones.
     - `covers`: for each profile, its packed records.
     - `apexes`: for each file, the name of its zone.
     - `warnings`: for each file, its warnings.
-    - `patterns`: for each `zone_files` pattern, its profile.
     """
 
     zones: Mapping[Name, Zone] = field(default_factory=dict)
@@ -63,8 +61,6 @@ class PreviousLoad:
     apexes: Mapping[str, Name] = field(default_factory=dict)
     warnings: Mapping[str, tuple[Problem, ...]] = field(default_factory=dict)
     covers: Mapping[str, "Cover | None"] = field(default_factory=dict)
-    patterns: Mapping[str, str] = field(default_factory=dict)
-    domains: ReadDomains = NOTHING_READ
 
     def remade(self, file: str, data: bytes) -> tuple[Name, bytes] | None:
         """Return the apex and packed bytes of a known file's zone, rebuilt from its new text.
@@ -118,15 +114,14 @@ class KnownFile(NamedTuple):
 class LoadCache:
     """The cache that lets a load read only the zone files that changed.
 
-    `kept` holds the entries of `files` that the start found in the state directory. `digest` covers
-    all zone files, and `sha256_with` turns such a digest into that of the whole configuration.
+    `kept` holds the entries of `files` that the start found in the state directory. `sha256_with`
+    turns a digest of all zone files into that of the whole configuration.
     """
 
     files: Mapping[str, KnownFile] = field(default_factory=dict)
     earlier: PreviousLoad = field(default_factory=PreviousLoad)
     kept: Mapping[str, KnownFile] = field(default_factory=dict)
     sha256_with: Callable[[bytes], str] = field(default=lambda _: "", compare=False)
-    digest: bytes = b""
 
 
 @dataclass(frozen=True, slots=True)
@@ -137,7 +132,7 @@ class HostedZones:
     - `notes`: the records that profiles replaced.
     - `broken`: the first error of each faulty file.
     - `states`: the file counts of each `zone_files` pattern.
-    - `earlier`: the cache for the next load. `resolve` adds the zones and domains to it.
+    - `earlier`: the cache for the next load. `resolve` adds the zones to it.
     """
 
     zones: ZoneMap = field(default_factory=lambda: ZoneMap({}))

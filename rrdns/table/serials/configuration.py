@@ -8,6 +8,7 @@ from rrdns.model.names import Name, to_text
 from rrdns.model.packed_zones import PackedSets, contents_of, with_serial
 from rrdns.model.serials import at_time, is_newer
 from rrdns.model.settings import Config
+from rrdns.model.shards import differing
 from rrdns.model.snapshot import Snapshot
 from rrdns.model.zone_map import ZoneMap, own_zones, packed_zones, with_own
 from rrdns.model.zones import Contents, Profile, Zone
@@ -139,10 +140,20 @@ def _renewed_zones(
     if isinstance(served, ZoneMap):
         own = served.own.replaced(own)
 
-    def renew(new: dict[Name, bytes], old: dict[Name, bytes]) -> dict[Name, bytes]:
-        return serials.renewed_packed(new, old, served, unix_now)
-
-    return ZoneMap(own, packed_zones(zones).revised(packed_zones(served), renew))
+    loaded, before = packed_zones(zones), packed_zones(served)
+    put: dict[Name, bytes] = {}
+    drop: list[Name] = []
+    for apex in differing(before, loaded):
+        data = loaded.get(apex)
+        if data is None:
+            drop.append(apex)
+            continue
+        if apex in served and data != before.get(apex):
+            data = serials.renewed_packed_zone(data, served[apex].contents, unix_now)
+        # Keep the served object if it is equal: callers detect changes by identity.
+        if data != before.get(apex):
+            put[apex] = data
+    return ZoneMap(own, before.changed(put, drop))
 
 
 def _renewed_zone(zone: Zone, old: Zone | None, unix_now: int | None) -> Zone:

@@ -7,13 +7,13 @@ that compares zones by identity sees what a reload changed and nothing else.
 import json
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, replace
-from functools import lru_cache, partial
 from hashlib import blake2b
 
 from rrdns.features.dnssec.model import Signed
 from rrdns.model import packed_zones as packedzones
 from rrdns.model.hosts import Host
 from rrdns.model.names import ROOT, Name, Prefix, suffix_offsets, to_text
+from rrdns.model.packed_serials import have_same_records
 from rrdns.model.packed_zones import PackedSets
 from rrdns.model.rrtypes import AAAA, A
 from rrdns.model.serials import at_time, at_time_after, following, is_newer, lower_bound_above
@@ -71,26 +71,14 @@ def changed(contents: Contents, last: int, unix_now: int | None, lower_bound: in
     `unix_now` is None if transfers are off. The serial is then the time of the newest file.
     """
     lower_bound = max(lower_bound, lower_bound_of(contents))
-    is_whole = isinstance(contents.rrsets, PackedSets)
-    return with_serial(contents, *_next(contents.soa.serial, last, lower_bound, unix_now, is_whole))
-
-
-def _next(
-    serial: int, last: int, lower_bound: int, unix_now: int | None, is_whole: bool
-) -> tuple[int, int]:
-    """Return the serial after `last` and its lower bound; `serial` is the contents' own serial."""
+    serial, is_hosted = contents.soa.serial, isinstance(contents.rrsets, PackedSets)
     # Keep a hosted zone's own serial if possible, because its owner compares it with ours.
-    if unix_now is None or (is_whole and is_newer(serial, last)):
-        return following(last, serial), lower_bound
-    if is_whole:
-        return at_time_after(last, unix_now), lower_bound
+    if unix_now is None or (is_hosted and is_newer(serial, last)):
+        return with_serial(contents, following(last, serial), lower_bound)
+    if is_hosted:
+        return with_serial(contents, at_time_after(last, unix_now), lower_bound)
     lower_bound = lower_bound_above(last, lower_bound, unix_now)
-    return following(last, at_time(unix_now, lower_bound)), lower_bound
-
-
-@lru_cache(1024)
-def _next_of_whole(unix_now: int | None, serial: int, last: int, is_given: bool) -> int:  # noqa: ARG001
-    return _next(serial, last, 0, unix_now, True)[0]
+    return with_serial(contents, following(last, at_time(unix_now, lower_bound)), lower_bound)
 
 
 def renewed(new: Contents, old: Contents, unix_now: int | None) -> Contents:
@@ -98,8 +86,8 @@ def renewed(new: Contents, old: Contents, unix_now: int | None) -> Contents:
     soa = new.soa
     serial = old.soa.serial
     if new.is_partial:
-        made = with_serial(new, serial)
-        return old if made == old else made
+        partial = with_serial(new, serial)
+        return old if partial == old else partial
     if old.is_partial and (not serial or not is_newer(serial, soa.serial)):
         # The zone is complete again, with a serial at least as new as the last one served.
         return new
@@ -116,29 +104,14 @@ def renewed_packed_zone(new: bytes, old: Contents, unix_now: int | None) -> byte
     return packedzones.with_serial(new, contents.soa.serial)
 
 
-def renewed_packed(
-    new: dict[Name, bytes],
-    old: dict[Name, bytes],
-    served: Mapping[Name, Zone],
-    unix_now: int | None,
-) -> dict[Name, bytes]:
-    """Apply `renewed` to packed zones in bulk: 100,000 may change with their profile.
-
-    `old` holds their previous packed versions, and `served` all zones that are being served.
-    """
-    if not new:
-        return {}
-    from rrdns.features.whole_zones.packed_overlay import renewed as renewed_whole
-
-    made, left = renewed_whole(new, old, partial(_next_of_whole, unix_now))
-    for apex in filter(served.__contains__, left):
-        found = renewed_packed_zone(new[apex], served[apex].contents, unix_now)
-        made[apex] = old[apex] if found == old.get(apex) else found
-    return made
-
-
 def _have_same_records(new: Contents, old: Contents) -> bool:
     """Return whether two versions have the same records, ignoring serial and host addresses."""
+    if (
+        isinstance(new.rrsets, PackedSets)
+        and isinstance(old.rrsets, PackedSets)
+        and not old.is_partial
+    ):
+        return have_same_records(new.rrsets.data, old.rrsets.data)
     return _soa(new) == _soa(old) and new.rrsets == old.rrsets and _ttls(new) == _ttls(old)
 
 

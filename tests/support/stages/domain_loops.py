@@ -5,7 +5,6 @@ import pytest
 from rrdns.config.lists import domains
 from rrdns.model import domain_changes as domainchanges
 from rrdns.model import domain_loops as domainloops
-from rrdns.model import domain_revision as domainrevision
 from rrdns.model import domains as domainmap
 from support.machines.programs import missing
 
@@ -26,5 +25,3 @@ def use_loops(kind: str, patch: pytest.MonkeyPatch) -> None:
     for name in ("insert", "parents"):
         patch.setattr(domainmap, name, getattr(maps, name))
     patch.setattr(domainchanges, "strangers", maps.strangers)
-    patch.setattr(domainrevision, "tick", maps.tick)
-    patch.setattr(domainrevision, "unticked", maps.unticked)

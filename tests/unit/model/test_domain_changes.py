@@ -8,7 +8,7 @@ from hypothesis import strategies as st
 from support.stages.domain_loops import KINDS, use_loops
 from support.worlds.snapshots import contents
 
-from rrdns.model.domain_changes import Changes, differences
+from rrdns.model.domain_changes import Changes, differences, rebased
 from rrdns.model.domains import DomainMap, have_same_blocks
 from rrdns.model.names import Name
 from rrdns.model.zones import Profile
@@ -62,3 +62,17 @@ def test_the_differences_between_maps_that_share_blocks(
     assert old.changed(*Changes.between(old, new)) == new
     gone = [now is None for _, _, now in found]
     assert gone == sorted(gone)
+
+
+@settings(max_examples=20)
+@given(_domains, _domains)
+def test_a_rebased_map_is_equal_and_shares_the_old_blocks(first, second):
+    old, new = DomainMap.of(first), DomainMap.of(second)
+    assert dict(rebased(new, old)) == second
+    assert have_same_blocks(rebased(new, old), old or new)
+
+
+def test_a_map_with_many_changes_keeps_its_own_blocks():
+    old = DomainMap.of({b"\1a\0": PROFILES[0]})
+    new = DomainMap.of({b"\3%03d\0" % number: PROFILES[0] for number in range(300)})
+    assert rebased(new, old) is new

@@ -59,28 +59,3 @@ def test_names_that_another_map_lacks_or_has_with_another_profile(loops: ModuleT
     blob = records(ONE, TWO, THREE)
     assert loops.strangers(blob, other, slots, [0], 0) == ([TWO, THREE], len(blob))
     assert loops.strangers(blob, other, slots, [-1], 0) == ([ONE, TWO, THREE], len(blob))
-
-
-def test_records_are_ticked_once(loops: ModuleType) -> None:
-    slots = array("Q", bytes(8 * SLOTS))
-    blob = records(ONE, TWO) + records(THREE, profile=1)
-    assert domainloops.insert(blob, slots, 0, [ONE, TWO, THREE]) == []
-    ticks = bytearray((len(blob) >> 4) + 1)
-    other = from_text("four.test.")
-    assert loops.tick(blob, slots, ticks, [THREE, ONE, other, ONE], 0) == ([0, 2], [3])
-    assert loops.unticked(blob, ticks, 0) == ([TWO], len(blob))
-    assert loops.tick(blob, slots, ticks, [ONE, TWO, THREE], 1) == ([1], [0, 2])
-    assert loops.unticked(blob, ticks, 0) == ([], len(blob))
-
-
-def test_parts_are_compared_by_the_places_of_their_objects(loops):
-    names = [b"%d" % number for number in range(300)]
-    old = {name: [] for name in names}
-    new = {**old, names[7]: []}
-    copied = {bytes(bytearray(name)): value for name, value in old.items()}
-    assert loops.have_same_keys(old, new)
-    assert loops.other_values(old, new) == [names[7]]
-    assert not loops.have_same_keys(old, copied)
-    assert not loops.have_same_keys(old, dict(reversed(old.items())))
-    assert not loops.have_same_keys(old, {})
-    assert loops.other_places(({}, old, new), ({}, old, dict(new))) == [0, 2]

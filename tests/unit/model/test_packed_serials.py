@@ -4,7 +4,7 @@ from dataclasses import replace
 
 from support.worlds.wholezones import PLAIN, WHOLE
 
-from rrdns.model.packed_serials import have_same_records, serial_of
+from rrdns.model.packed_serials import have_same_records, serial_in
 from rrdns.model.packed_zones import pack
 
 
@@ -14,8 +14,7 @@ def test_only_the_serial_does_not_count() -> None:
         return pack(replace(PLAIN, soa=soa, **more), WHOLE)  # type: ignore[arg-type]
 
     given = pack(replace(PLAIN, soa=replace(PLAIN.soa, serial=7)), WHOLE)
-    assert (serial_of(packed()), serial_of(given)) == ((5, False), (7, True))
-    assert serial_of(packed(is_partial=True)) is None
+    assert (serial_in(packed()), serial_in(given)) == (5, 7)
     assert have_same_records(packed(), packed(9))
     for other in (packed(minimum=61), packed(is_partial=True), packed(rrsets={})):
         assert not have_same_records(packed(), other)

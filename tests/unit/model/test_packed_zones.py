@@ -13,7 +13,6 @@ from rrdns.model.packed_zones import (
     is_from,
     origin_of,
     pack,
-    trailer_contains,
     whole_of,
 )
 from rrdns.model.rrtypes import A
@@ -41,8 +40,6 @@ def test_contents_are_read_as_they_were_packed(contents: Contents) -> None:
     assert origin_of(data) == (WHOLE.profile, WHOLE.file)
     assert is_from(data, WHOLE.profile, WHOLE.file)
     assert not is_from(data, WHOLE.profile, WHOLE.file[:-1])
-    assert trailer_contains(data, WHOLE.profile.encode())
-    assert not trailer_contains(data, b"absent")
 
 
 def test_a_set_may_have_more_records_than_any_answer() -> None:

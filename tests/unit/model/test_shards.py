@@ -1,5 +1,4 @@
 from collections.abc import Mapping
-from operator import is_
 
 import pytest
 from hypothesis import given
@@ -101,31 +100,6 @@ def test_keys_differ_if_their_objects_differ() -> None:
     assert differing(old, {"a": one, "b": equal, "c": other}) == ["b", "c"]
     assert differing(old, {"c": one, "b": equal, "d": one}) == ["b", "d", "a"]
     assert differing(old, {"b": one, "a": one, "c": one}) == []
-
-
-def test_only_parts_that_are_others_are_revised():
-    first = Shards.of({b"%d" % number: number for number in range(1000)})
-    seen = {}
-
-    def double(part, before):
-        seen.update((name, before.get(name)) for name in part)
-        return {
-            name: value if before.get(name) == value else 2 * value for name, value in part.items()
-        }
-
-    second = first.changed({b"7": 1007, b"new": 1}, [b"8"]).revised(first, double)
-    assert len(seen) < 1000
-    assert (seen[b"7"], seen[b"new"]) == (7, None)
-    assert (second[b"7"], second[b"new"], second[b"9"]) == (2014, 2, 9)
-    # Shards whose contents turn out equal are reused as the same objects.
-    again = Shards.of(dict(first)).revised(first, double)
-    assert all(map(is_, again.parts, first.parts))
-    # Revising also works if the two mappings have different numbers of shards.
-    few = Shards.of({b"7": 7, b"8": 1008}).revised(first, double)
-    assert dict(few) == {b"7": 7, b"8": 2016}
-    assert seen[b"8"] == 8
-    longer = few.each(lambda part: {name: value + len(name) for name, value in part.items()})
-    assert dict(longer) == {b"7": 8, b"8": 2017}
 
 
 def test_names_in_one_mapping_only() -> None:

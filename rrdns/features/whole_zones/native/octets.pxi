@@ -1,12 +1,9 @@
 # Serializes names and RRsets into the format of `rrdns.model.packed_zones`.
 
-cdef bint write_zone(made_t *made, const made_t *rest, bytes mname, uint32_t flags):
-    """Write the packed zone, with the trailer `rest` after its names; false if it does not fit.
-
-    `flags` are the header flags that cannot be derived from the names.
-    """
+cdef bint write_zone(made_t *made, const made_t *rest, bytes mname):
+    """Write the packed zone, with the trailer `rest` after its names; false if it does not fit."""
     cdef int number, at, cuts = names[0].is_cut
-    cdef uint32_t places
+    cdef uint32_t places, flags = IS_SERIAL_GIVEN
     cdef name_t *name
     # Add the empty non-terminals. The list grows during the loop, so all ancestors are covered.
     number = 1

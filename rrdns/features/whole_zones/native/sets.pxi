@@ -158,11 +158,11 @@ cdef bint is_alike(const record_t *one, const record_t *other) noexcept nogil:
 
 # --- Overlaying the profile's records on a zone ---
 
-cdef bint cover(made_t *rest, tuple over, bytes mname, list left, bint *is_replaced):
+cdef bint cover(made_t *rest, tuple over, bytes mname, bint *is_replaced):
     """Overlay the profile's RRsets, saving the replaced originals in the trailer `rest`.
 
-    Returns false if an RRset conflicts with the zone, unless it is in `left`, the conflicts already
-    reported. Sets `is_replaced` if any original had different records. `mname` replaces the MNAME.
+    Returns false if an RRset conflicts with the zone. Sets `is_replaced` if any original had
+    different records. `mname` replaces the MNAME.
     """
     cdef bytes owner, packed
     cdef uint32_t rrtype
@@ -184,8 +184,6 @@ cdef bint cover(made_t *rest, tuple over, bytes mname, list left, bint *is_repla
             if name < 0:
                 return False
             cover_set(rest, name, rrtype, packed, is_replaced)
-        elif (owner, rrtype) in left:
-            left.remove((owner, rrtype))
         else:
             return False
     if mname is not None:

@@ -9,11 +9,10 @@ from support.worlds.reports import make_report, said
 from support.worlds.snapshots import contents
 
 from rrdns.config.files.loader import load
-from rrdns.config.lists.domain_set import CONFIGURATION, NOTHING_READ, DomainSet, ReadDomains
+from rrdns.config.lists.domain_set import CONFIGURATION, DomainSet
 from rrdns.config.lists.domains import MAX_REPORTED
 from rrdns.config.sources import SourceFile
 from rrdns.config.validation import check
-from rrdns.model.domains import have_same_blocks
 from rrdns.model.errors import ConfigError
 from rrdns.model.names import from_text, to_text
 from rrdns.model.zones import Profile
@@ -25,13 +24,11 @@ OWN = {from_text("own.test."): "is already configured as a zone"}
 class _Result:
     """The domains and problems that result from reading `domains` items and their files."""
 
-    def __init__(
-        self, items: str, earlier: ReadDomains = NOTHING_READ, **files: str | None
-    ) -> None:
+    def __init__(self, items: str, **files: str | None) -> None:
         checked = check("rrdns.yaml", f"domains:\n{items}")
         assert checked.problems == []
         report = make_report(f"domains:\n{items}")
-        found = DomainSet(report, OWN, earlier=earlier)
+        found = DomainSet(report, OWN)
         for index, entry in enumerate(checked.root.domains):
             file = None
             if entry.file is not None:
@@ -65,30 +62,6 @@ def test_domains_of_the_configuration_and_of_a_file() -> None:
 def test_a_single_list_is_the_whole_map() -> None:
     read = _Result("- {file: list}\n", list="a.test\n").read
     assert read.lists["list"] is read.domains
-
-
-def test_a_later_read_shares_memory_and_reports_the_same_problems() -> None:
-    items = "- {names: [a.test]}\n- {file: list}\n- {profile: parked, file: more}\n"
-    first = _Result(items, list="b.test\nc.test\n", more="d.test\ne.test\n")
-    again, anew = (
-        _Result(items, earlier, list="c.test\nf.test\na.test\n", more="c.test\nd.test\nodd\n")
-        for earlier in (first.read, NOTHING_READ)
-    )
-    assert (again.domains, again.lists) == (anew.domains, anew.lists)
-    assert (again.said, again.bad_lines) == (anew.said, anew.bad_lines)
-    assert have_same_blocks(again.read.domains, first.read.domains)
-    assert all(
-        have_same_blocks(domains, first.read.lists[source])
-        for source, domains in again.read.lists.items()
-    )
-    # Reusing the previous load also works if a profile was removed or a source was added.
-    assert _Result("- {file: list}\n", first.read, list="b.test\n").domains == {
-        "b.test.": "default"
-    }
-    more = _Result(
-        f"{items}- {{file: new}}\n", first.read, list="b.test\n", more="", new="g.test\n"
-    )
-    assert more.lists["new"] == {"g.test.": "default"}
 
 
 def test_an_item_that_gives_no_domain() -> None:

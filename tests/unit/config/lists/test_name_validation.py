@@ -10,7 +10,7 @@ from rrdns.config.lists.name_validation import (
     read_change,
     read_texts,
 )
-from rrdns.model.domains import NO_DOMAINS, DomainMap, have_same_blocks
+from rrdns.model.domains import NO_DOMAINS, DomainMap
 from rrdns.model.names import from_text
 from rrdns.model.zones import Profile
 
@@ -42,15 +42,6 @@ def test_another_sources_domains_with_another_profile_are_reported() -> None:
     odd = RejectedNames()
     note_contested(odd, lists, "panel", DomainMap.of({ONE: PARKED, TWO: DEFAULT, ZONE: PARKED}))
     assert odd.first == ["one.test already has the profile default from configuration"]
-
-
-def test_a_list_shares_the_memory_of_the_one_before() -> None:
-    known, _ = read_texts({None: b"one.test\ntwo.test\n"}, PROFILES, "default", TAKEN)
-    texts = {None: b"one.test\n*.test\n", "parked": b"two.test\n"}
-    domains, odd = read_texts(texts, PROFILES, "default", TAKEN, known)
-    assert domains == {ONE: DEFAULT, TWO: PARKED}
-    assert have_same_blocks(domains, known)
-    assert odd.count == 1
 
 
 def test_domains_of_a_profile_that_is_not_there() -> None:

@@ -1,7 +1,5 @@
 """Tests that a hosted zone gets both MTA-STS records or none, and only with the profile's MX."""
 
-from itertools import product
-
 import pytest
 from support.worlds.snapshots import contents
 
@@ -9,10 +7,7 @@ from rrdns.features.mta_sts.model import OWNERS
 from rrdns.features.whole_zones.fast_reader import cover_of
 from rrdns.features.whole_zones.mail_warnings import remarks
 from rrdns.features.whole_zones.overlay import overlaid, remaining
-from rrdns.features.whole_zones.packed_overlay import change_of, under_changes
 from rrdns.model.names import from_text
-from rrdns.model.packed_zones import pack
-from rrdns.model.shards import Shards
 from rrdns.model.zones import HostedZoneInfo, Profile, Zone
 
 APEX = from_text("shop.test")
@@ -78,18 +73,3 @@ def test_a_remaining_own_policy_is_remarked_on(text):
     assert any("MTA-STS" in each for each in remarks(zone(text, PLAIN)))
     assert not any("MTA-STS" in each for each in remarks(zone(text, WITH_POLICY)))
     assert not any("MTA-STS" in each for each in remarks(zone(text, PLAIN, ())))
-
-
-@pytest.mark.parametrize("text", ["", *OWN_POLICIES])
-def test_a_changed_profile_gives_the_same_zone_as_a_fresh_start(text):
-    def packed(profile, parts):
-        made = zone(text, profile, parts)
-        return pack(made.contents, made.whole)
-
-    moved = contents(MX.replace("mx1", "mx2") + LEADS, "any.")
-    terms = list(product((PLAIN, WITH_POLICY, moved), (DEFAULT, ("records",))))
-    for old, new in product(terms, terms):
-        change = change_of(*(cover_of(Profile("p", each), parts) for each, parts in (old, new)))
-        zones = Shards.of({APEX: packed(*old)})
-        made, left = under_changes(zones, {change.new.profile: change}, ())
-        assert made[APEX] == packed(*(old if left else new))

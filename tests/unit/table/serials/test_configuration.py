@@ -7,6 +7,7 @@ from support.worlds.tables import CONFIGURATION, configure
 
 from rrdns.features.secondaries.model import Catalog, Listing, Transfers
 from rrdns.model.names import from_text
+from rrdns.model.packed_zones import with_serial
 from rrdns.model.serials import is_newer
 from rrdns.model.settings import Config
 from rrdns.model.snapshot import Snapshot
@@ -72,6 +73,13 @@ def test_a_name_that_moved_to_another_owner_gets_a_newer_serial() -> None:
     again = renumbered(made(), served, NOTHING, NOW + 5)
     assert serials(again) == [NOW, 7, NOW]
     assert again.zones[OWN] is config.zones[OWN]
+    # An equal hosted zone keeps its object, even if its file has an older serial.
+    data = config.zones.packed[SHOP]
+    for serial in (6, 7):
+        loaded = config.zones.with_packed({SHOP: with_serial(data, serial)}, (), {})
+        equal = renumbered(replace(config, zones=loaded), served, NOTHING, NOW + 5)
+        assert equal.zones.packed[SHOP] is data
+    assert SHOP not in renumbered(configure(CONFIGURATION), served, NOTHING, NOW + 5).zones
     # The serial also stays if the hosted zone was served unpacked, as it is while it is signed.
     signed = replace(served, zones={apex: config.zones[apex] for apex in (OWN, SHOP)})
     assert serials(renumbered(made(), signed, NOTHING, NOW + 5)) == [NOW, 7, NOW]

@@ -28,7 +28,6 @@ from rrdns.table.serials.numbering import (
     digest,
     moved,
     renewed,
-    renewed_packed,
     renewed_packed_zone,
     resigned,
     restored,
@@ -296,9 +295,7 @@ def test_two_packed_zones_are_numbered_without_reading_their_records() -> None:
         for is_partial in (False, True)
     ]
     for new, old, unix_now in product(versions, versions, (None, NOW)):
-        expected = renewed_packed_zone(new, contents_of(old), unix_now)
-        served = {APEX: Zone(APEX, contents_of(old))}
-        for packed in ({APEX: old}, {}):
-            # The previous version may not be packed, because signed zones are stored as objects.
-            assert renewed_packed({APEX: new}, packed, served, unix_now) == {APEX: expected}
-    assert renewed_packed({APEX: versions[0]}, {}, {}, NOW) == {APEX: versions[0]}
+        # The previous version may not be packed, because signed zones are stored as objects.
+        unpacked = replace(contents_of(old), rrsets=dict(contents_of(old).rrsets))
+        expected = renewed_packed_zone(new, unpacked, unix_now)
+        assert renewed_packed_zone(new, contents_of(old), unix_now) == expected
