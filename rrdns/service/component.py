@@ -5,6 +5,7 @@ from contextlib import AsyncExitStack
 from typing import TYPE_CHECKING, Any, Protocol
 
 from rrdns.model.settings import Config
+from rrdns.web.feature_status import FeatureStatus
 
 if TYPE_CHECKING:
     from rrdns.web.concerns import Concern
@@ -42,9 +43,9 @@ class Component(Protocol):
         """Return a line for each fault of this component; any line makes `/healthz` fail."""
         return ()
 
-    def status(self) -> Mapping[str, Any]:
-        """Return keys to add to `/api/v1/status`. The values must not be mutated afterwards."""
-        return {}
+    def status(self) -> FeatureStatus | Mapping[str, Any]:
+        """Return what the feature adds to the status JSON, the status page and the metrics."""
+        return FeatureStatus()
 
     def concerns(self) -> Iterable["Concern"]:
         """Return warnings for `rrdns status` and the status page; `/healthz` ignores them."""

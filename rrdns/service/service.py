@@ -54,9 +54,11 @@ from rrdns.store.history import HistoryFile
 from rrdns.store.lists import ListFiles
 from rrdns.store.overrides import OverrideFile
 from rrdns.store.verdicts import VerdictFile
+from rrdns.web.feature_status import FeatureStatus
 from rrdns.web.view import ReloadResult, View
 
 if TYPE_CHECKING:
+    from rrdns.features.audit.web import Audit
     from rrdns.features.dnssec.web import SignedZones
 
 _log = logging.getLogger("rrdns")
@@ -309,6 +311,15 @@ class Service:
         return {} if alerts is None else await alerts.test()
 
     @property
+    def audit(self) -> "Audit":
+        """The last audit, and the progress of a running one; any thread may read this."""
+        # Imported late, like the HTTP application that calls this.
+        from rrdns.features.audit.web import Audit
+
+        audits = self.features.get("audit")
+        return Audit() if audits is None else audits.audit
+
+    @property
     def signed_zones(self) -> "SignedZones | None":
         """The backend of the DNSSEC routes; None if the feature is not loaded."""
         dnssec = self.features.get("dnssec")
@@ -340,7 +351,8 @@ class Service:
         fields: dict[str, Any] = {}
         for feature in features:
             fields |= feature.view_fields()
-        sources = fields.pop("sources", {})
+        statuses = tuple(map(_status_of, features))
+        sources = {name: state for each in statuses for name, state in each.sources.items()}
         return View(
             config=publisher.config,
             snapshot=publisher.table.snapshot,
@@ -367,8 +379,14 @@ class Service:
             blind=checks.blind is not None,
             state_files=self.state_files(),
             digest=partial(self.digest.of, publisher.table.snapshot),
-            feature_status=dict(item for each in features for item in each.status().items()),
-            feature_concerns=tuple(concern for each in features for concern in each.concerns()),
+            features=statuses,
             feature_metrics=tuple(family for each in features for family in each.metrics()),
             **fields,
         )
+
+
+def _status_of(feature: Component) -> FeatureStatus:
+    status = feature.status()
+    if isinstance(status, FeatureStatus):
+        return status
+    return FeatureStatus(status, tuple(feature.concerns()))

@@ -4,6 +4,7 @@ import asyncio
 from collections.abc import Callable
 from typing import TypeVar
 
+from rrdns.features.audit.web import Audit
 from rrdns.features.dnssec.web import SignedZones
 from rrdns.model.state_files import StateFileProblem
 from rrdns.web.app import Backend
@@ -53,6 +54,11 @@ class PageBackend(Backend):
     def domains(self) -> DomainBackend:
         """The filtered domains, which are immutable and can be read in any thread."""
         return self._backend.domains
+
+    @property
+    def audit(self) -> Audit:
+        """The last audit, which is immutable, and the progress of a running one."""
+        return self._backend.audit
 
     @property
     def signed_zones(self) -> SignedZones | None:

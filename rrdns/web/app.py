@@ -5,6 +5,7 @@ in slices and let the event loop do other work in between. `connections.py` read
 """
 
 import asyncio
+import time
 from collections.abc import Iterable
 from functools import cached_property
 from typing import TYPE_CHECKING, Protocol, TypeVar
@@ -55,6 +56,11 @@ class Backend(Protocol):
     @property
     def domains(self) -> DomainBackend:
         """The interface for listing and changing the filtered domains."""
+        ...
+
+    @property
+    def audit(self) -> audit_module.Audit:
+        """The last audit, and the progress of a running one."""
         ...
 
     @property
@@ -128,8 +134,7 @@ class _Pages:
         wanted = (request.parameter("domain") or "").strip().lower()
 
         async def make() -> Reply:
-            view = self._backend.view()
-            parts = audit_module.render(view.audit, wanted, view.unix_now)
+            parts = audit_module.render(self._backend.audit, wanted, time.time())
             return _page("".join(await _in_turns(parts, _TURN)), audit_module.POLICY)
 
         return await self._kept.get(("audit", wanted), make)
@@ -138,9 +143,7 @@ class _Pages:
         async def make() -> Reply:
             # Serialize the audit report in a thread: it may list up to 20,000 domains with
             # findings.
-            return await asyncio.to_thread(
-                json_reply, audit_module.document(self._backend.view().audit)
-            )
+            return await asyncio.to_thread(json_reply, audit_module.document(self._backend.audit))
 
         return await self._kept.get("audit document", make)
 

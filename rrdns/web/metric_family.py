@@ -2,8 +2,9 @@
 
 from collections.abc import Callable, Collection, Iterable, Sequence
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Literal
+from typing import TYPE_CHECKING
 
+from rrdns.web.feature_status import FeatureMetric, MetricKind
 from rrdns.web.view import TargetUse, View
 
 if TYPE_CHECKING:
@@ -50,7 +51,7 @@ class Family:
     """One Prometheus metric family; `rows` yields each sample's label values and value."""
 
     name: str
-    kind: Literal["counter", "gauge", "info"]
+    kind: MetricKind
     documentation: str
     labels: tuple[str, ...]
     rows: Callable[[Scrape], Rows]
@@ -64,6 +65,16 @@ class Family:
         for labels, value in rows:
             metric.add_sample(self.name, dict(zip(self.labels, labels, strict=True)), value)
         return metric
+
+
+def from_feature(idle: FeatureMetric) -> Family:
+    """Return the family of a feature's metric; `idle` is exported if the feature is not loaded."""
+
+    def rows(scrape: Scrape) -> Rows:
+        reported = (metric for feature in scrape.view.features for metric in feature.metrics)
+        return next((metric for metric in reported if metric.name == idle.name), idle).samples
+
+    return Family(idle.name, idle.kind, idle.documentation, idle.labels, rows)
 
 
 def single(value: Callable[[View], float]) -> Callable[[Scrape], Rows]:

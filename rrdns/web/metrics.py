@@ -11,9 +11,9 @@ from rrdns import __version__
 from rrdns.features.audit import web as audit
 from rrdns.features.cluster import web as cluster
 from rrdns.features.dane.web import TLSA_FAMILIES
-from rrdns.features.dnssec.web import SIGNED_FAMILIES
-from rrdns.features.peers import web as others
-from rrdns.features.secondaries.web import FAMILIES as SECONDARIES
+from rrdns.features.dnssec import web as dnssec
+from rrdns.features.peers import web as peers
+from rrdns.features.secondaries import web as secondaries
 from rrdns.model.names import to_text
 from rrdns.model.targets import Check, Health, ProbeResult, Reason
 from rrdns.web.certificate_metrics import CERTIFICATE_FAMILIES
@@ -26,6 +26,7 @@ from rrdns.web.metric_family import (
     Samples,
     Scrape,
     TargetSampler,
+    from_feature,
     single,
 )
 from rrdns.web.source_metrics import SOURCE_FAMILIES
@@ -268,12 +269,15 @@ FAMILIES: tuple[Family, ...] = (
     Family("rrdns_answers_info", "info",
            "A checksum of the served data; equal on servers that give the same answers.",
            ("digest",), lambda scrape: [((scrape.view.digest(),), 1)]),
-    *SECONDARIES,
-    *others.FAMILIES,
+    Family("rrdns_transfers_total", "counter",
+           "Zone transfer requests from secondaries, by type of response and result.",
+           ("kind", "result"), lambda scrape: scrape.view.traffic.transfers.items()),
+    *map(from_feature, secondaries.metrics()),
+    *map(from_feature, peers.metrics()),
     *cluster.FAMILIES,
-    *audit.FAMILIES,
+    *map(from_feature, audit.metrics()),
     *SOURCE_FAMILIES,
     *STATE_FILE_FAMILIES,
-    *SIGNED_FAMILIES,
+    *map(from_feature, dnssec.metrics(dnssec.SignedView())),
     *TLSA_FAMILIES,
 )  # fmt: skip

@@ -5,10 +5,6 @@ from typing import Any
 
 from rrdns import __version__
 from rrdns.features.cluster import web as cluster_module
-from rrdns.features.dane import web as tlsa
-from rrdns.features.dnssec import web as signedzones
-from rrdns.features.peers import web as others
-from rrdns.features.secondaries.web import secondaries
 from rrdns.model.hosts import Host, Selection
 from rrdns.model.names import suffix_offsets, to_text
 from rrdns.model.sources import SourceState
@@ -55,23 +51,22 @@ def summary(view: View) -> dict[str, Any]:
         "answers": {"digest": view.digest()},
         "domains": view.config.domain_count,
         "overrides": list(overrides(view)),
-        "secondaries": list(secondaries(view)),
-        "other_servers": [others.document(each) for each in view.others],
-        "signed_zones": list(signedzones.zones_at_risk(view)),
+        # These keys exist even if the features that fill them are not loaded.
+        "secondaries": [],
+        "other_servers": [],
+        "signed_zones": [],
         **cluster_module.document(view.cluster),
     }
-    if published := list(tlsa.published(view)):
-        found["tlsa"] = published
     found["state_files"] = [each._asdict() for each in view.state_files]
     if view.told is not None:
         found["alerts"] = _alert_status(view.told)
     if view.sources:
         found["sources"] = [_source(view, name, state) for name, state in view.sources.items()]
-    if view.feature_concerns:
+    if concerns := [concern for feature in view.features for concern in feature.concerns]:
         found["concerns"] = [
-            {"level": level.name.lower(), "text": text} for level, text in view.feature_concerns
+            {"level": level.name.lower(), "text": text} for level, text in concerns
         ]
-    return {**found, **view.feature_status}
+    return {**found, **view.feature_keys}
 
 
 def _alert_status(alert_status: AlertStatus) -> dict[str, Any]:

@@ -14,9 +14,6 @@ from typing import Any, Final
 
 from rrdns import __version__
 from rrdns.features.dane import web as tlsa
-from rrdns.features.dnssec import web as signedzones
-from rrdns.features.peers import web as others
-from rrdns.features.secondaries.web import table
 from rrdns.health.history import History, Place
 from rrdns.model.targets import endpoint_text
 from rrdns.web.concerns import ADVICE, Level
@@ -69,9 +66,8 @@ def render(
     for host in hosts:
         yield card(host, down)
     yield "</div>\n"
-    yield from table(summary["secondaries"], view.unix_now)
-    yield from others.table(summary["other_servers"])
-    yield from signedzones.table(view)
+    for feature in view.features:
+        yield from feature.html(view.unix_now)
     yield from tlsa.table(view)
     yield '<h2>This server</h2>\n<dl class="facts">'
     for name, value in _facts(view, summary).items():

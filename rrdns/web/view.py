@@ -9,13 +9,10 @@ from dataclasses import dataclass, field
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from rrdns.features.peers.model import PeerStatus
-from rrdns.features.secondaries.model import SecondaryState
 from rrdns.health.damping import Flaps
 from rrdns.health.history import History
 from rrdns.health.state import TargetState, health
 from rrdns.model.hosts import Host, Selection
-from rrdns.model.names import Name
 from rrdns.model.settings import Config
 from rrdns.model.snapshot import Snapshot
 from rrdns.model.sources import SourceState
@@ -24,11 +21,10 @@ from rrdns.model.targets import Family, Health, Override, Quorum, Reason, Target
 from rrdns.model.traffic import TrafficCounts
 from rrdns.selection.overrides import Place, override_of
 from rrdns.selection.select import Overrides
-from rrdns.web.concerns import Concern
+from rrdns.web.feature_status import FeatureStatus
 
 if TYPE_CHECKING:
     from rrdns.features.alerts.lifecycle import Alert
-    from rrdns.features.audit.report import Report
     from rrdns.web import metric_family
 
 
@@ -171,32 +167,6 @@ class AlertStatus(NamedTuple):
     hooks: tuple[HookState, ...]
 
 
-class Audit(NamedTuple):
-    """The last complete audit of the customers' domains, and the progress of the running one.
-
-    - `wanted`: whether `audit.resolver` is configured.
-    - `done`: how many domains the running audit has finished, or None if no audit is running.
-    """
-
-    wanted: bool = False
-    report: "Report | None" = None
-    done: int | None = None
-
-
-class SignedView(NamedTuple):
-    """The DNSSEC state for the HTTP endpoints.
-
-    - `zones`: the signed zones, in the format of `/api/v1/dnssec`.
-    - `signatures`, `failures`: counters since startup.
-    - `pending`: for each profile, the number of domains whose signatures are not precomputed yet.
-    """
-
-    zones: Sequence[Mapping[str, Any]] = ()
-    signatures: int = 0
-    failures: int = 0
-    pending: Mapping[str, int] = MappingProxyType({})
-
-
 @dataclass(frozen=True)
 class View:
     """The server's state at one moment, built for each request: all that the endpoints show.
@@ -209,11 +179,10 @@ class View:
     - `saved_overrides`: the overrides that are saved on disk.
     - `history`: the events of the last 30 days.
     - `sources`: the state of each domain list, by source name.
-    - `tlsa_since`: when each TLSA record was first published (unix seconds), by host and RDATA.
     - `name`: this server's name.
     - `leads_before`: how often each address had been listed first, as counted a few minutes ago.
-    - `others`: the state of each peer.
     - `digest`: returns a checksum of the served data. With a million domains it may take a second.
+    - `features`: the result of `Component.status` of each loaded feature.
     """
 
     config: Config
@@ -234,29 +203,27 @@ class View:
     overrides: Overrides = field(default_factory=dict)
     saved_overrides: Overrides = field(default_factory=dict)
     history: History = field(default_factory=History)
-    secondaries: tuple[SecondaryState, ...] = ()
-    audit: Audit = field(default_factory=Audit)
     sources: Mapping[str, SourceState] = field(default_factory=dict)
-    signed: SignedView = field(default_factory=SignedView)
     cluster: Cluster | None = None
-    tlsa_since: Mapping[tuple[Name, bytes], float] = field(default_factory=dict)
     name: str = ""
     leads_before: Mapping[tuple[str, str], int] = field(default_factory=dict)
     blind: bool = False
     flaps: Mapping[TargetKey, Flaps] = field(default_factory=dict)
     told: AlertStatus | None = None
-    others: tuple[PeerStatus, ...] = ()
     digest: Callable[[], str] = str
     state_files: tuple[StateFileProblem, ...] = ()
-    # The results of `Component.status`, `concerns` and `metrics` of all loaded features.
-    feature_status: Mapping[str, Any] = field(default_factory=dict)
-    feature_concerns: tuple[Concern, ...] = ()
+    features: tuple[FeatureStatus, ...] = ()
     feature_metrics: tuple["metric_family.Family", ...] = ()
 
     @property
     def healthy(self) -> bool:
         """Whether the server has no internal fault, such as a stall. Node health is irrelevant."""
         return not self.troubles
+
+    @property
+    def feature_keys(self) -> dict[str, Any]:
+        """The keys that the features add to the status JSON."""
+        return {key: value for each in self.features for key, value in each.keys.items()}
 
     def unix(self, monotonic: float) -> float:
         """Return the unix seconds of a time on the scheduler's clock."""

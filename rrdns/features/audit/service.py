@@ -15,10 +15,11 @@ from asyncio.subprocess import PIPE
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from itertools import chain, groupby, islice
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, cast
+from typing import TYPE_CHECKING, cast
 
 from rrdns.config.files.reading import read_bytes
 from rrdns.features.audit.store import AuditFile
+from rrdns.features.audit.web import Audit, metrics
 from rrdns.model.errors import Problem
 from rrdns.model.names import Name
 from rrdns.model.settings import AuditSettings, Config, Endpoint
@@ -26,7 +27,7 @@ from rrdns.service.component import Component
 from rrdns.service.features import Context
 from rrdns.service.publisher import Publisher
 from rrdns.store.saver import Saver
-from rrdns.web.view import Audit
+from rrdns.web.feature_status import FeatureStatus
 
 if TYPE_CHECKING:
     from rrdns.features.audit.expected import Expected
@@ -64,8 +65,9 @@ class Audits(Component):
 
     @property
     def audit(self) -> Audit:
-        """The audit state for the HTTP endpoints."""
-        done = None if self._collector is None else self._collector.done
+        """The audit state for the HTTP endpoints; any thread may read it."""
+        collector = self._collector
+        done = None if collector is None else collector.done
         return Audit(self._settings.resolver is not None, self._report, done)
 
     async def start(self, stack: contextlib.AsyncExitStack) -> None:
@@ -85,9 +87,9 @@ class Audits(Component):
 
         stack.push_async_callback(stop)
 
-    def view_fields(self) -> Mapping[str, Any]:
-        """Return the last audit, and the progress of a running one."""
-        return {"audit": self.audit}
+    def status(self) -> FeatureStatus:
+        """Return the metrics of the last audit."""
+        return FeatureStatus(metrics=metrics(self._report))
 
     def adopt(self, config: Config) -> None:
         """Apply a new configuration; a running audit finishes with the old settings."""

@@ -2,12 +2,14 @@
 
 from collections.abc import Iterator, Mapping, Sequence
 from html import escape
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
+from rrdns.web.feature_status import FeatureMetric
 from rrdns.web.html_table import html_table, state_html
-from rrdns.web.metric_family import Family, Rows, Scrape
 from rrdns.web.status_page import CSS, age, digest
-from rrdns.web.view import Audit
+
+if TYPE_CHECKING:
+    from rrdns.features.audit.report import Report
 
 Document = dict[str, Any]
 
@@ -16,6 +18,18 @@ POLICY: Final = (
     f"default-src 'none'; style-src 'sha256-{digest(CSS)}'; img-src data:; base-uri 'none';"
     " form-action 'self'; frame-ancestors 'none'"
 )
+
+
+class Audit(NamedTuple):
+    """The last complete audit of the customers' domains, and the progress of the running one.
+
+    - `wanted`: whether `audit.resolver` is configured.
+    - `done`: how many domains the running audit has finished, or None if no audit is running.
+    """
+
+    wanted: bool = False
+    report: "Report | None" = None
+    done: int | None = None
 
 
 def document(audit: Audit) -> Document:
@@ -49,9 +63,9 @@ def render(audit: Audit, wanted: str, now: float) -> Iterator[str]:
     yield f'<p class="soft">{escape(_state(audit, now))}</p>\n'
     if audit.report is not None:
         yield from _counts(audit.report.counts)
-        found = [each for each in audit.report.entries if wanted in each["domain"]]
-        yield from _search(wanted, len(found))
-        yield from _entries(found[:MAX_ROWS])
+        matching = [each for each in audit.report.entries if wanted in each["domain"]]
+        yield from _search(wanted, len(matching))
+        yield from _entries(matching[:MAX_ROWS])
     yield '</main>\n<footer><a href="api/v1/audit">JSON</a></footer>\n</body>\n</html>\n'
 
 
@@ -78,13 +92,13 @@ def _counts(counts: Mapping[str, int]) -> Iterator[str]:
     yield "</dl>\n"
 
 
-def _search(wanted: str, found: int) -> Iterator[str]:
+def _search(wanted: str, matches: int) -> Iterator[str]:
     yield (
         f'<form><input type="search" name="domain" value="{escape(wanted)}" placeholder="domain"'
         ' aria-label="domain"> <button>find</button></form>\n'
     )
-    if found > MAX_ROWS:
-        yield f'<p class="soft">The worst {MAX_ROWS} of {found:,} domains are shown.</p>\n'
+    if matches > MAX_ROWS:
+        yield f'<p class="soft">The worst {MAX_ROWS} of {matches:,} domains are shown.</p>\n'
 
 
 def _entries(entries: Sequence[Document]) -> Iterator[str]:
@@ -102,24 +116,17 @@ def _entries(entries: Sequence[Document]) -> Iterator[str]:
     return html_table(("domain", "what to tell the customer", "found in DNS"), rows, "findings")
 
 
-def _audit_domains(scrape: Scrape) -> Rows:
-    report = scrape.view.audit.report
+def metrics(report: "Report | None" = None) -> tuple[FeatureMetric, ...]:
+    """Return the metrics of the last complete audit."""
+    counts, completed = [], []
     if report is not None:
         from rrdns.features.audit.codes import Code
 
-        for code in Code:
-            yield (str(code),), report.counts.get(code, 0)
-
-
-def _audit_completed(scrape: Scrape) -> Rows:
-    report = scrape.view.audit.report
-    if report is not None:
-        yield (), report.completed_at
-
-
-FAMILIES = (
-    Family("rrdns_audit_domains", "gauge", "Filtered domains with a finding in the last audit.",
-           ("code",), _audit_domains),
-    Family("rrdns_audit_completed_timestamp_seconds", "gauge",
-           "When the last audit finished, in unix seconds.", (), _audit_completed),
-)  # fmt: skip
+        counts = [((str(code),), report.counts.get(code, 0)) for code in Code]
+        completed = [((), report.completed_at)]
+    return (
+        FeatureMetric("rrdns_audit_domains", "gauge",
+                      "Filtered domains with a finding in the last audit.", ("code",), counts),
+        FeatureMetric("rrdns_audit_completed_timestamp_seconds", "gauge",
+                      "When the last audit finished, in unix seconds.", (), completed),
+    )  # fmt: skip

@@ -2,10 +2,9 @@
 
 import asyncio
 import time
-from collections.abc import Mapping
 from contextlib import AsyncExitStack
-from typing import Any
 
+from rrdns.features.dane import web
 from rrdns.features.dane.store import Times, TlsaFile
 from rrdns.model.names import Name
 from rrdns.model.settings import Config
@@ -14,6 +13,7 @@ from rrdns.service.features import Context
 from rrdns.service.publisher import Publisher
 from rrdns.service.state_directory import StateDirectory
 from rrdns.store.saver import Saver
+from rrdns.web.feature_status import FeatureStatus
 
 
 def create(context: Context) -> "TlsaAges":
@@ -37,23 +37,23 @@ class TlsaAges(Component):
     async def start(self, stack: AsyncExitStack) -> None:
         """Load the saved publication times of the TLSA records."""
         records, file = _records(self._publisher.config), self._state_directory.file(TlsaFile)
-        known = None if file is None else await asyncio.to_thread(file.load)
+        saved = None if file is None else await asyncio.to_thread(file.load)
         if file is not None:
             self._saver = Saver(file.path, lambda: self.since, file.save)
             self._saver.start(stack)
-        self._note(records, dict.fromkeys(records, 0.0) if known is None else known)
+        self._note(records, dict.fromkeys(records, 0.0) if saved is None else saved)
 
-    def view_fields(self) -> Mapping[str, Any]:
+    def status(self) -> FeatureStatus:
         """Return when each TLSA record was first published."""
-        return {"tlsa_since": self.since}
+        return web.status(self._publisher.config, self.since)
 
     def adopt(self, config: Config) -> None:
         """Record the publication time of the configuration's new TLSA records."""
         self._note(_records(config), self.since)
 
-    def _note(self, records: frozenset[tuple[Name, bytes]], known: Times) -> None:
+    def _note(self, records: frozenset[tuple[Name, bytes]], saved: Times) -> None:
         now = time.time()
-        since = {key: known.get(key, now) for key in records}
+        since = {key: saved.get(key, now) for key in records}
         if since != self.since:
             self.since = since
             if self._saver is not None:

@@ -2,11 +2,11 @@
 
 from collections.abc import Iterable, Mapping
 from contextlib import AsyncExitStack
-from typing import Any
 
 # Import at startup, so that the thread that answers queries without a precompiled answer does not
 # wait for this import at the first signed query.
 import rrdns.features.dnssec.on_demand_signing  # noqa: F401
+from rrdns.features.dnssec import web
 from rrdns.features.dnssec.model import Signed
 from rrdns.features.dnssec.presigning_service import PresigningService
 from rrdns.features.dnssec.rollover_service import Rollovers
@@ -16,6 +16,7 @@ from rrdns.model.presignatures import Presignatures
 from rrdns.model.settings import Config
 from rrdns.service.component import Component
 from rrdns.service.features import Context
+from rrdns.web.feature_status import FeatureStatus
 
 
 def create(context: Context) -> "Dnssec":
@@ -51,6 +52,6 @@ class Dnssec(Component):
         """Describe the zones whose keys are missing or unusable."""
         return self.signing.troubles()
 
-    def view_fields(self) -> Mapping[str, Any]:
+    def status(self) -> FeatureStatus:
         """Return the state of the signed zones."""
-        return {"signed": self.rollovers.view()._replace(pending=self.presigning.pending)}
+        return web.status(self.rollovers.view()._replace(pending=self.presigning.pending.copy()))

@@ -36,11 +36,11 @@ from rrdns.features.dnssec.service import Signing
 from rrdns.features.dnssec.shared_keys import profile_of
 from rrdns.features.dnssec.signed_zone_list import holder_of, holder_text
 from rrdns.features.dnssec.signer import Signer
+from rrdns.features.dnssec.web import SignedView
 from rrdns.features.dnssec.zones import Holder, contents_of, owner_of
 from rrdns.model.names import Name
 from rrdns.service.component import Component
 from rrdns.service.publisher import Publisher
-from rrdns.web.view import SignedView
 
 _log = logging.getLogger("rrdns")
 

@@ -1,82 +1,95 @@
 """DNSSEC over HTTP: a table of the status page, metrics, and the routes under /api/v1/dnssec."""
 
 import json
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from functools import partial
 from html import escape
-from typing import Any, Protocol
+from types import MappingProxyType
+from typing import Any, NamedTuple, Protocol
 
 from rrdns.model.errors import RrdnsError
 from rrdns.model.names import from_text
+from rrdns.web.feature_status import FeatureMetric, FeatureStatus
 from rrdns.web.html_table import html_table, state_html
-from rrdns.web.metric_family import Family, Rows, Scrape
+from rrdns.web.metric_family import Rows
 from rrdns.web.replies import Reply, error_reply, json_reply
 from rrdns.web.routes import Request, Routes
-from rrdns.web.view import View
 from rrdns.web.words import age_text
 
 
-def table(view: View) -> Iterator[str]:
+class SignedView(NamedTuple):
+    """The DNSSEC state for the HTTP endpoints.
+
+    - `zones`: the signed zones, in the format of `/api/v1/dnssec`.
+    - `signatures`, `failures`: counters since startup.
+    - `pending`: for each profile, the number of domains whose signatures are not precomputed yet.
+    """
+
+    zones: Sequence[Mapping[str, Any]] = ()
+    signatures: int = 0
+    failures: int = 0
+    pending: Mapping[str, int] = MappingProxyType({})
+
+
+def status(signed: SignedView) -> FeatureStatus:
+    """Return the DNSSEC part of the status."""
+    at_risk = [
+        {"zone": zone["zone"], "parent": zone["parent"]["state"], "trouble": zone["trouble"]}
+        for zone in signed.zones
+        if zone["trouble"] is not None
+    ]
+    return FeatureStatus(
+        {"signed_zones": at_risk}, metrics=metrics(signed), html=partial(_table, signed)
+    )
+
+
+def _table(signed: SignedView, unix_now: float) -> Iterator[str]:
     """Yield the table of the status page; nothing without signed zones."""
-    if not view.signed.zones:
+    if not signed.zones:
         return
     from rrdns.features.dnssec.rollover import ParentState
 
     styles = {"not asked": ("soft", "not checked"), "foreign": ("down", "matches no key")}
     rows = []
-    for zone in view.signed.zones:
+    for zone in signed.zones:
         keys = ", ".join(str(key["tag"]) for key in zone["keys"] if key["active"])
         parent = str(zone["parent"]["state"])
         colour = "up" if parent == ParentState.MATCH else "unknown"
         state = state_html(*styles.get(parent, (colour, parent)))
-        expiry = age_text(zone["expires"] - view.unix_now)
+        expiry = age_text(zone["expires"] - unix_now)
         rows.append((escape(zone["zone"]), keys, expiry, state, escape(zone["next"]["text"])))
     yield "<h2>Signed zones</h2>\n"
     headers = ("zone", "key tags", "signatures expire in", "DS at the parent", "next step")
     yield from html_table(headers, rows)
 
 
-def zones_at_risk(view: View) -> Iterator[dict[str, Any]]:
-    """Yield the zones in the status that may fail validation at resolvers."""
-    for zone in view.signed.zones:
-        if zone["trouble"] is not None:
-            yield {
-                "zone": zone["zone"],
-                "parent": zone["parent"]["state"],
-                "trouble": zone["trouble"],
-            }
-
-
-def _expiry(scrape: Scrape) -> Rows:
-    for zone in scrape.view.signed.zones:
-        yield (zone["zone"],), zone["expires"]
-
-
-def _parent_ds(scrape: Scrape) -> Rows:
-    if not scrape.view.signed.zones:
+def _parent_ds(signed: SignedView) -> Rows:
+    if not signed.zones:
         return
     from rrdns.features.dnssec.rollover import ParentState
 
-    for zone in scrape.view.signed.zones:
+    for zone in signed.zones:
         for state in ParentState:
             yield (zone["zone"], str(state)), zone["parent"]["state"] == state
 
 
-SIGNED_FAMILIES = (
-    Family("rrdns_dnssec_signature_expiry_timestamp_seconds", "gauge",
-           "Earliest expiration of the signatures now served for a zone, in unix seconds.",
-           ("zone",), _expiry),
-    Family("rrdns_dnssec_parent_ds", "gauge",
-           "State of a zone's DS records at its parent; the series of the current state is 1.",
-           ("zone", "state"), _parent_ds),
-    Family("rrdns_dnssec_signatures_total", "counter", "Signatures that were made.",
-           (), lambda scrape: [((), scrape.view.signed.signatures)]),
-    Family("rrdns_dnssec_pending", "gauge", "Domains of a signed profile that are not signed yet.",
-           ("profile",),
-           lambda scrape: [((name,), count) for name, count in scrape.view.signed.pending.items()]),
-    Family("rrdns_dnssec_failures_total", "counter",
-           "Failures to use a key or to sign a zone.",
-           (), lambda scrape: [((), scrape.view.signed.failures)]),
-)  # fmt: skip
+def metrics(signed: SignedView) -> tuple[FeatureMetric, ...]:
+    """Return the DNSSEC metrics."""
+    return (
+        FeatureMetric("rrdns_dnssec_signature_expiry_timestamp_seconds", "gauge",
+            "Earliest expiration of the signatures now served for a zone, in unix seconds.",
+            ("zone",), [((zone["zone"],), zone["expires"]) for zone in signed.zones]),
+        FeatureMetric("rrdns_dnssec_parent_ds", "gauge",
+            "State of a zone's DS records at its parent; the series of the current state is 1.",
+            ("zone", "state"), list(_parent_ds(signed))),
+        FeatureMetric("rrdns_dnssec_signatures_total", "counter", "Signatures that were made.",
+            (), [((), signed.signatures)]),
+        FeatureMetric("rrdns_dnssec_pending", "gauge",
+            "Domains of a signed profile that are not signed yet.",
+            ("profile",), [((name,), count) for name, count in signed.pending.items()]),
+        FeatureMetric("rrdns_dnssec_failures_total", "counter",
+            "Failures to use a key or to sign a zone.", (), [((), signed.failures)]),
+    )  # fmt: skip
 
 
 class SignedZones(Protocol):
@@ -145,8 +158,8 @@ def add_routes(routes: Routes, backend: Callable[[], SignedZones | None], *, con
         return {"others": await zones().other_keys(name)} if control else {}
 
     async def all_zones(_: Request) -> Reply:
-        found = {"zones": zones().describe(), "troubles": zones().unusable()}
-        return json_reply(found | await others(None))
+        report = {"zones": zones().describe(), "troubles": zones().unusable()}
+        return json_reply(report | await others(None))
 
     async def one_zone(request: Request) -> Reply:
         name = request.parts["name"]

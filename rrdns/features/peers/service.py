@@ -9,9 +9,9 @@ from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from contextlib import AsyncExitStack, suppress
 from dataclasses import replace
 from functools import partial
-from typing import Any
 
 from rrdns.dns.client.own_addresses import ONLY_THIS_ONE, is_this_one
+from rrdns.features.peers import web
 from rrdns.features.peers.comparison import (
     NO_ANSWER,
     Question,
@@ -36,6 +36,7 @@ from rrdns.service.overrides import name_servers
 from rrdns.service.publisher import Publisher
 from rrdns.store.saver import Saver
 from rrdns.table.table import Table
+from rrdns.web.feature_status import FeatureStatus
 
 _log = logging.getLogger("rrdns")
 
@@ -112,9 +113,9 @@ class PeerMonitor(Component):
         stack.callback(self._end)
         self.adopt(self._publisher.config)
 
-    def view_fields(self) -> Mapping[str, Any]:
+    def status(self) -> FeatureStatus:
         """Return the state of each peer."""
-        return {"others": self.states}
+        return web.status(self.states)
 
     def adopt(self, config: Config) -> None:
         """Switch to the peers of a new configuration."""

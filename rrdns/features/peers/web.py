@@ -8,13 +8,21 @@ from rrdns.config.document import Scalar
 from rrdns.config.scalars import resolver
 from rrdns.features.peers.model import PeerState, PeerStatus
 from rrdns.model.settings import Endpoint
+from rrdns.web.feature_status import FeatureMetric, FeatureStatus
 from rrdns.web.html_table import html_table, state_html
-from rrdns.web.metric_family import Family, Rows, Scrape
 
 Document = dict[str, Any]
 
 _SHOWN = 20
 _STATE_TEXTS = {"same": "in sync", "differs": "out of sync", "silent": "not responding"}
+
+
+def status(peers: Sequence[PeerStatus]) -> FeatureStatus:
+    """Return the peers' part of the status."""
+    entries = [document(peer) for peer in peers]
+    return FeatureStatus(
+        {"other_servers": entries}, metrics=metrics(peers), html=lambda _: table(entries)
+    )
 
 
 def document(server: PeerStatus) -> Document:
@@ -57,24 +65,20 @@ def _rows(entry: Document) -> Iterator[Sequence[str]]:
         yield server, state, *(escape(each[key]) for key in ("name", "here", "there"))
 
 
-def _states(scrape: Scrape) -> Rows:
-    for server in scrape.view.others:
-        for state in PeerState:
-            yield (str(server.endpoint), str(state)), server.state is state
-
-
-def _differences(scrape: Scrape) -> Rows:
-    for server in scrape.view.others:
-        for about in server.about:
-            yield (str(server.endpoint), about), 1
-
-
-FAMILIES = (
-    Family("rrdns_other_server_state", "gauge",
-           "State of a peer (same, differs or silent); the series of the current state is 1.",
-           ("server", "state"), _states),
-    Family("rrdns_other_server_difference", "gauge",
-           "1 for each subject on which a peer gives different answers: an address, a key, zones,"
-           " hosts or domains.",
-           ("server", "about"), _differences),
-)  # fmt: skip
+def metrics(peers: Sequence[PeerStatus] = ()) -> tuple[FeatureMetric, ...]:
+    """Return the metrics of the peers."""
+    states = [
+        ((str(peer.endpoint), str(state)), peer.state is state)
+        for peer in peers
+        for state in PeerState
+    ]
+    differences = [((str(peer.endpoint), about), 1) for peer in peers for about in peer.about]
+    return (
+        FeatureMetric("rrdns_other_server_state", "gauge",
+            "State of a peer (same, differs or silent); the series of the current state is 1.",
+            ("server", "state"), states),
+        FeatureMetric("rrdns_other_server_difference", "gauge",
+            "1 for each subject on which a peer gives different answers: an address, a key, zones,"
+            " hosts or domains.",
+            ("server", "about"), differences),
+    )  # fmt: skip

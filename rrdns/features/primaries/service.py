@@ -12,7 +12,6 @@ from contextlib import AsyncExitStack
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
-from typing import Any
 
 # Import at startup, so that the thread that answers NOTIFY messages does not wait for this import.
 import rrdns.features.secondaries.requests  # noqa: F401
@@ -34,6 +33,7 @@ from rrdns.model.sources import SourceState
 from rrdns.service.component import Component
 from rrdns.service.features import Context
 from rrdns.service.publisher import Publisher
+from rrdns.web.feature_status import FeatureStatus
 
 _log = logging.getLogger("rrdns.sources")
 
@@ -107,9 +107,9 @@ class Primaries(Component):
         await self._fetches.stop()
         await self._saves.save()
 
-    def view_fields(self) -> Mapping[str, Any]:
+    def status(self) -> FeatureStatus:
         """Return the state of each source of zones."""
-        return {"sources": self.states()}
+        return FeatureStatus(sources=self.states())
 
     def adopt(self, config: Config) -> None:
         """Refresh the zones of a new configuration from now on, and drop all others."""

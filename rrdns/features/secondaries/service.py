@@ -4,13 +4,12 @@ import asyncio
 import ipaddress
 import logging
 import time
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator
 from contextlib import AsyncExitStack, suppress
 from dataclasses import replace
 from functools import partial
-from typing import Any
 
-from rrdns.features.secondaries import catalog
+from rrdns.features.secondaries import catalog, web
 from rrdns.features.secondaries.contents import soa_of, zone_at
 from rrdns.features.secondaries.differences import serial_of
 from rrdns.features.secondaries.model import LastTransfer, Secondary, SecondaryState
@@ -32,6 +31,7 @@ from rrdns.service.component import Component
 from rrdns.service.features import Context
 from rrdns.service.publisher import Publisher
 from rrdns.table.table import Table
+from rrdns.web.feature_status import FeatureStatus
 
 _log = logging.getLogger("rrdns")
 
@@ -97,9 +97,9 @@ class Secondaries(Component):
                 known.notifier.close()
         self._known.clear()
 
-    def view_fields(self) -> Mapping[str, Any]:
+    def status(self) -> FeatureStatus:
         """Return the state of each secondary."""
-        return {"secondaries": self.states()}
+        return web.status(self.states())
 
     def adopt(self, config: Config) -> None:
         """Switch to a new configuration's secondaries, and notify the new ones of all zones."""

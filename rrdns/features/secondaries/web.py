@@ -1,23 +1,30 @@
 """Secondaries over HTTP: a section of the status JSON, a status page table, and metrics."""
 
 from collections.abc import Iterator, Sequence
+from functools import partial
 from html import escape
 from typing import Any
 
 from rrdns.features.secondaries.model import SecondaryState
 from rrdns.model.names import to_text
 from rrdns.model.settings import Endpoint
+from rrdns.web.feature_status import FeatureMetric, FeatureStatus
 from rrdns.web.html_table import html_table, state_html
-from rrdns.web.metric_family import Family, Rows, Scrape
-from rrdns.web.view import View
 from rrdns.web.words import last_notify, last_transfer, standing
 
 Document = dict[str, Any]
 
 
-def secondaries(view: View) -> Iterator[Document]:
-    """Yield a status entry for each secondary that is listed by address, not as a network."""
-    for state in view.secondaries:
+def status(states: Sequence[SecondaryState]) -> FeatureStatus:
+    """Return the status of the secondaries that are listed by address, not as a network."""
+    entries = list(_entries(states))
+    return FeatureStatus(
+        {"secondaries": entries}, metrics=metrics(states), html=partial(_table, entries)
+    )
+
+
+def _entries(states: Sequence[SecondaryState]) -> Iterator[Document]:
+    for state in states:
         notify, transfer = state.last_notify, state.last_transfer
         yield {
             "address": state.address,
@@ -36,7 +43,7 @@ def secondaries(view: View) -> Iterator[Document]:
         }
 
 
-def table(entries: Sequence[Document], now: float) -> Iterator[str]:
+def _table(entries: Sequence[Document], now: float) -> Iterator[str]:
     """Yield the table of the status page; nothing without secondaries."""
     if not entries:
         return
@@ -57,28 +64,17 @@ def _label(state: SecondaryState) -> str:
     return str(Endpoint(state.address, state.port))
 
 
-def _transfers(scrape: Scrape) -> Rows:
-    yield from scrape.view.traffic.transfers.items()
-
-
-def _notifies(scrape: Scrape) -> Rows:
-    for state in scrape.view.secondaries:
-        for result, count in {"ok": 0, "timeout": 0, **state.results}.items():
-            yield (_label(state), result), count
-
-
-def _behind(scrape: Scrape) -> Rows:
-    for state in scrape.view.secondaries:
-        yield (_label(state),), state.behind
-
-
-FAMILIES = (
-    Family("rrdns_transfers_total", "counter",
-           "Zone transfer requests from secondaries, by type of response and result.",
-           ("kind", "result"), _transfers),
-    Family("rrdns_notifies_total", "counter",
-           "NOTIFY messages sent to a secondary, by result.",
-           ("secondary", "result"), _notifies),
-    Family("rrdns_secondary_behind", "gauge",
-           "Number of zones that may be out of date on a secondary.", ("secondary",), _behind),
-)  # fmt: skip
+def metrics(states: Sequence[SecondaryState] = ()) -> tuple[FeatureMetric, ...]:
+    """Return the metrics of the secondaries."""
+    notifies = [
+        ((_label(state), result), count)
+        for state in states
+        for result, count in {"ok": 0, "timeout": 0, **state.results}.items()
+    ]
+    return (
+        FeatureMetric("rrdns_notifies_total", "counter",
+            "NOTIFY messages sent to a secondary, by result.", ("secondary", "result"), notifies),
+        FeatureMetric("rrdns_secondary_behind", "gauge",
+            "Number of zones that may be out of date on a secondary.",
+            ("secondary",), [((_label(state),), state.behind) for state in states]),
+    )  # fmt: skip

@@ -9,6 +9,7 @@ from aiohttp import ClientSession, UnixConnector
 
 from rrdns.config.lists.claims import Lists, merged
 from rrdns.config.lists.name_validation import ListChange
+from rrdns.features.audit.web import Audit
 from rrdns.features.dnssec.rollover import UnsafeError
 from rrdns.features.peers.model import PeerState, PeerStatus
 from rrdns.features.primaries.model import HostedZoneState
@@ -67,6 +68,7 @@ class FakeBackend:
         self.orders: list[OverrideRequest] = []
         self.done = OverrideResult((), None, ())
         self.domains = FakeDomains()
+        self.audit = Audit()
         self.signed_zones = FakeSignedZones()
         self.texts: list[tuple[str, list[str], float]] = []
 

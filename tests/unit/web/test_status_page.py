@@ -16,6 +16,7 @@ from rrdns.selection.select import Overrides
 from rrdns.web import status
 from rrdns.web import status_page as page
 from rrdns.web.concerns import Concern, Level
+from rrdns.web.feature_status import FeatureStatus
 from rrdns.web.view import AlertStatus, HookState, View
 
 VOID = {"meta", "link", "rect", "br", "wbr"}
@@ -112,7 +113,9 @@ def test_nodes_come_first_and_every_field_has_a_label() -> None:
 
 
 def test_the_concerns_of_features_are_shown() -> None:
-    view = replace(cluster(), feature_concerns=(Concern(Level.CRITICAL, "not delegated"),))
+    view = replace(
+        cluster(), features=(FeatureStatus(concerns=[Concern(Level.CRITICAL, "not delegated")]),)
+    )
     assert "Critical : not delegated" in read(view).text
 
 

@@ -131,9 +131,9 @@ def test_a_long_record_is_skipped_and_the_rest_is_read(record):
 
 
 def test_the_longest_rdata_fits_on_a_line():
-    zone = read("a TXT " + " ".join(['"' + "\\200" * 254 + '"'] * 257))
+    zone = read("a TXT " + " ".join(['"' + "\\200" * 254 + '"'] * 256))
     assert errors(zone) == []
-    assert len(zone.rrsets[1].rrset.rdatas[0]) == 65_535
+    assert len(zone.rrsets[1].rrset.rdatas[0]) == 65_280
 
 
 def test_a_record_cannot_repeat_its_ttl_without_end():
@@ -219,12 +219,12 @@ def test_line_numbers_hold_after_a_record_of_very_many_lines(end):
 def test_an_oversized_txt_record_is_refused_unparsed(monkeypatch):
     monkeypatch.delattr(any_rdata, "read_any")
     (error,) = errors(read("a TXT " + '"a" ' * 32_768))
-    assert "longer than the limit of 65535 bytes" in error
+    assert "longer than the limit of 65280 bytes" in error
 
 
 def test_a_txt_record_of_the_maximum_size_may_have_many_strings():
-    zone = read("a TXT " + '"abcd" ' * 13_107)
-    assert len(zone.rrsets[1].rrset.rdatas[0]) == 65_535
+    zone = read("a TXT " + '"abcd" ' * 13_056)
+    assert len(zone.rrsets[1].rrset.rdatas[0]) == 65_280
 
 
 def test_comments_are_searched_only_if_the_file_mentions_alias_or_url(monkeypatch):
@@ -234,4 +234,4 @@ def test_comments_are_searched_only_if_the_file_mentions_alias_or_url(monkeypatc
 
 def test_the_exact_size_of_unquoted_txt_strings_is_known_after_parsing():
     (error,) = errors(read("a TXT " + ("x" * 255 + " ") * 256))
-    assert "longer than the limit of 65535 bytes" in error
+    assert "longer than the limit of 65280 bytes" in error

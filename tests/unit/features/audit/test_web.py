@@ -5,7 +5,8 @@ from support.worlds.views import UNIX_NOW, cluster
 
 from rrdns.features.audit import web as audit_module
 from rrdns.features.audit.report import Report
-from rrdns.web.view import Audit
+from rrdns.features.audit.web import Audit
+from rrdns.web.feature_status import FeatureStatus
 
 ENTRY = {
     "domain": "customer.test",
@@ -45,7 +46,9 @@ def test_of_many_domains_the_worst_are_shown() -> None:
 
 
 async def test_the_audit_is_a_page_and_json() -> None:
-    backend = FakeBackend(replace(cluster(), audit=Audit(True, REPORT, 5)))
+    status = FeatureStatus(metrics=audit_module.metrics(REPORT))
+    backend = FakeBackend(replace(cluster(), features=(status,)))
+    backend.audit = Audit(True, REPORT, 5)
     async with tcp_client(backend) as session:
         async with session.get("/audit?domain=CUSTOMER.test") as response:
             assert response.content_type == "text/html"

@@ -6,6 +6,7 @@ import pytest
 from support.wire.metrics_page import samples
 from support.worlds.views import UNIX_NOW, host, make_view, member, state
 
+from rrdns.features.dane import web
 from rrdns.features.dane.web import table
 from rrdns.model.targets import Check, Dane, ProbeResult, Reason, TargetKey, TlsaRecords, Verdict
 from rrdns.web.status import status
@@ -24,12 +25,12 @@ def seen(*fitting: bytes, dane: Dane = Dane.WARN, age: float = 0.0, compared: bo
     )
     mx2 = host("mx2.example.com.", *mx1.members)
     tlsa = (TlsaRecords("mx1.example.com", fitting),) if compared else ()
-    return make_view(
+    view = make_view(
         replace(mx1, tlsa=(OLD, NEW)),
         mx2,
         states={KEY: state(Verdict.UP, ProbeResult(Reason.OK, tlsa=tlsa))},
-        tlsa_since={(mx1.name, NEW): UNIX_NOW - age},
     )
+    return replace(view, features=(web.status(view.config, {(mx1.name, NEW): UNIX_NOW - age}),))
 
 
 @pytest.mark.parametrize(

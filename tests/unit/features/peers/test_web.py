@@ -1,14 +1,10 @@
 """Tests peers on the status page, in metrics, and in API requests."""
 
-from dataclasses import replace
-
 import pytest
-from support.worlds.views import cluster
 
 from rrdns.features.peers.model import Difference, Kind, PeerState, PeerStatus
-from rrdns.features.peers.web import FAMILIES, document, read_servers, table
+from rrdns.features.peers.web import document, metrics, read_servers, table
 from rrdns.model.settings import Endpoint
-from rrdns.web.metric_family import Scrape
 
 DIFFERS = PeerStatus(
     Endpoint("203.0.113.53", 53),
@@ -28,15 +24,13 @@ def test_the_table_has_a_row_for_each_difference() -> None:
 
 
 def test_one_state_of_three_is_1() -> None:
-    scrape = Scrape(replace(cluster(), others=(SILENT,)), (), frozenset())
-    rows = {labels[1]: value for labels, value in FAMILIES[0].rows(scrape)}
+    rows = {labels[1]: value for labels, value in metrics([SILENT])[0].samples}
     assert rows == {"same": 0, "differs": 0, "silent": 1}
 
 
 def test_each_thing_that_differs_has_a_series_of_its_own() -> None:
     others = (SILENT, DIFFERS._replace(about=("192.0.2.11", "domains")))
-    scrape = Scrape(replace(cluster(), others=others), (), frozenset())
-    rows = dict(FAMILIES[1].rows(scrape))
+    rows = dict(metrics(others)[1].samples)
     assert rows == {("203.0.113.53:53", about): 1 for about in ("192.0.2.11", "domains")}
 
 

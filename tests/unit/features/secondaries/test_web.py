@@ -1,11 +1,8 @@
 """Secondaries in the status, on the page and in the metrics."""
 
-from support.worlds.views import make_view
-
 from rrdns.features.secondaries.model import LastNotify, LastTransfer, SecondaryState
-from rrdns.features.secondaries.web import FAMILIES, secondaries, table
+from rrdns.features.secondaries.web import status
 from rrdns.model.names import from_text
-from rrdns.web.metric_family import Scrape
 
 NEW = SecondaryState("2001:db8::1", 53, 2)
 KNOWN = SecondaryState(
@@ -16,11 +13,11 @@ KNOWN = SecondaryState(
     LastNotify(90.0, "ok"),
     LastTransfer(95.0, from_text("a.test."), 7),
 )
-VIEW = make_view(secondaries=(NEW, KNOWN))
+STATUS = status((NEW, KNOWN))
 
 
 def test_the_status_has_an_entry_for_each() -> None:
-    new, known = secondaries(VIEW)
+    new, known = STATUS.keys["secondaries"]
     assert new == {
         "address": "2001:db8::1",
         "port": 53,
@@ -35,8 +32,8 @@ def test_the_status_has_an_entry_for_each() -> None:
 
 
 def test_the_page_has_a_table_only_with_secondaries() -> None:
-    assert list(table([], 100)) == []
-    page = "".join(table(list(secondaries(VIEW)), 100))
+    assert list(status(()).html(100)) == []
+    page = "".join(STATUS.html(100))
     assert '<td>[2001:db8::1]:53</td><td data-label="state">' in page
     assert '<span class="state down">behind in 2 zones</span>' in page
     assert '<span class="state up">up to date</span>' in page
@@ -44,7 +41,7 @@ def test_the_page_has_a_table_only_with_secondaries() -> None:
 
 
 def test_results_that_matter_are_there_before_they_happen() -> None:
-    rows = {each.name: list(each.rows(Scrape(VIEW, (), frozenset()))) for each in FAMILIES}
+    rows = {each.name: each.samples for each in STATUS.metrics}
     new, known = "[2001:db8::1]:53", "192.0.2.1:53"
     assert rows["rrdns_notifies_total"] == [
         ((new, "ok"), 0), ((new, "timeout"), 0), ((known, "ok"), 4), ((known, "timeout"), 0)
