@@ -1,8 +1,8 @@
 # Only the MX host names are delegated to rrdns, each as a zone of its own. Your own zone and the
 # zones of all customers stay where they are. Use this same file on all name servers.
 #
-# `rrdns init example.com` writes a file like this from your present MX records, and prints the
-# changes for your zone. docs/go-live.md has all steps.
+# `rrdns init example.com --pool` writes a file like this from your present MX records, and prints
+# the changes for your zone. docs/go-live.md has all steps.
 nodes:
   server1: 192.0.2.11   # CHANGE; with IPv6: [192.0.2.11, "2001:db8::11"]
   server2: 192.0.2.21   # CHANGE
@@ -21,10 +21,10 @@ delegated:
 # Notifications. The file has one Apprise URL on each line (docs/alerts.md).
 # alerts: {apprise_file: notify.urls}
 
-# Without further settings, the transaction check stops after MAIL FROM and misses a filter that
-# lets mail through unscanned. Prepare the nodes as docs/filter-nodes.md says, then enable this:
+# The default checks send no message, and so miss a node that lets mail through unfiltered.
+# Prepare the nodes as docs/filter-nodes.md says, then enable this:
 # health:
 #   transaction:
-#     sender: rrdns@example.com
+#     sender: rrdns@monitor.example.com        # its SPF record must list the name servers
 #     recipient: probe@check.example.com       # every node must discard its mail
 #     samples: [gtube, eicar]                  # test spam and a test virus, which a node must reject

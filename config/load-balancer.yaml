@@ -6,13 +6,7 @@ nodes:
   server2: {direct: 192.0.2.21}                # CHANGE
   server3: {direct: 192.0.2.31}                # CHANGE
 
-# Without further settings, the transaction check stops after MAIL FROM and misses a filter that
-# lets mail through unscanned. Prepare the nodes as docs/filter-nodes.md says, then enable this:
-# health:
-#   transaction:
-#     sender: rrdns@example.com
-#     recipient: probe@check.example.com       # every node must discard its mail
-#     samples: [gtube, eicar]                  # test spam and a test virus, which a node must reject
+# To detect a node that lets spam through, add test messages: see docs/filter-nodes.md.
 
 zones:
   example.com:                                 # CHANGE

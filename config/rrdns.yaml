@@ -11,17 +11,8 @@ nodes:
   server2: {primary: 192.0.2.21, secondary: 192.0.2.22}   # CHANGE
   server3: {primary: 192.0.2.31, secondary: 192.0.2.32}   # CHANGE
 
-# Health checks: rrdns sends EHLO to port 25 of each address every 3 seconds. Two failures in a row
-# remove the address from DNS, and three successes bring it back. Every 30 seconds the transaction
-# check also starts a delivery. If you set `health.check`, set `health.transaction` too to keep that.
-#
-# Without further settings, the transaction check stops after MAIL FROM and misses a filter that
-# lets mail through unscanned. Prepare the nodes as docs/filter-nodes.md says, then enable this:
-# health:
-#   transaction:
-#     sender: rrdns@example.com
-#     recipient: probe@check.example.com       # every node must discard its mail
-#     samples: [gtube, eicar]                  # test spam and a test virus, which a node must reject
+# The default health checks need no settings (docs/how-it-works.md).
+# To detect a node that lets spam through, add test messages: see docs/filter-nodes.md.
 
 # The zone of the MX names. It is delegated to rrdns: the parent zone must have the same name servers
 # with the same addresses.

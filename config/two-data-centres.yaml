@@ -7,13 +7,7 @@ nodes:
   dublin1: {primary: 198.51.100.11, secondary: 198.51.100.12, pool: dublin}   # CHANGE
   dublin2: {primary: 198.51.100.21, secondary: 198.51.100.22, pool: dublin}   # CHANGE
 
-# Without further settings, the transaction check stops after MAIL FROM and misses a filter that
-# lets mail through unscanned. Prepare the nodes as docs/filter-nodes.md says, then enable this:
-# health:
-#   transaction:
-#     sender: rrdns@example.com
-#     recipient: probe@check.example.com       # every node must discard its mail
-#     samples: [gtube, eicar]                  # test spam and a test virus, which a node must reject
+# To detect a node that lets spam through, add test messages: see docs/filter-nodes.md.
 
 zones:
   example.com:                                 # CHANGE

@@ -13,7 +13,7 @@ import pytest
 from support.machines.building import lending_pip
 from support.machines.machine import Machine, machine
 
-from tools.fences import PAGES, Fence, commands, console, fences, of
+from tools.fences import PAGES, ROOT, Fence, commands, console, fences, of
 
 DEADLINE_SECONDS = 10.0
 # Patterns for output that varies between runs, each with the placeholder that replaces it.
@@ -35,7 +35,7 @@ def _blocks(page: Path) -> list[Fence]:
     ]
 
 
-RUN = [page for page in PAGES if page.parent.name == "docs" and _blocks(page)]
+RUN = [page for page in PAGES if page.parent == ROOT / "docs" and _blocks(page)]
 SERVED = re.compile(r"rrdns (?:node|status|reload|explain (?!--offline))|curl|dig")
 
 
@@ -69,6 +69,7 @@ def test_the_commands_of_a_page(page: Path, operators_machine: Machine) -> None:
                 _show(operators_machine, block, command, shown)
 
 
+@pytest.mark.slow
 def test_the_steps_of_an_installation(operators_machine: Machine, tmp_path: Path) -> None:
     operators_machine.refresh()
     # There is no network, so the runtime and build dependencies come from the tests' environment.

@@ -184,7 +184,7 @@ def test_the_agent_reports_a_dead_after_queue_filter(cluster: Cluster) -> None:
 
 def test_a_customers_message_reaches_the_mailbox_and_no_probe_does(cluster: Cluster) -> None:
     wait_until(
-        lambda: "to=<rrdns@example.com>" in cluster.nodes["after-queue"].log,
+        lambda: "to=<rrdns@monitor.example.com>" in cluster.nodes["after-queue"].log,
         DEADLINE_SECONDS,
         "the bounce of a sample has left the queue",
     )

@@ -240,12 +240,13 @@ def test_the_links_of_the_installed_manual_lead_to_installed_files(tmp_path: Pat
     manual = tmp_path / "doc/rrdns"
     targets = {
         target
-        for page in (ROOT / "docs").glob("*.md")
-        for target in re.findall(r"\]\((?!\w+:)([^)#]+)", (manual / page.name).read_text())
+        for page in manual.glob("*.md")
+        for target in re.findall(r"\]\((?!\w+:)([^)#]+)", page.read_text())
     }
     assert targets >= {
         "../../rrdns/prometheus/rules.yml",
         "../../rrdns/grafana/dashboards/rrdns.json",
         "examples/minimal.yaml",
+        "README.md",
     }
     assert {target for target in targets if not (manual / target).exists()} == set()

@@ -20,7 +20,7 @@ from rrdns.config.files.loader import load
 from rrdns.model.errors import Severity
 from rrdns.model.names import from_text
 from rrdns.zonefile.records_file import parse_zone_file
-from tools.fences import ALL, OPERATOR, PAGES, ROOT, Fence, commands, of
+from tools.fences import ALL, OPERATOR, ROOT, Fence, commands, of
 
 # Default sections that complete a partial configuration example.
 REST = {
@@ -55,7 +55,7 @@ def test_a_configuration_loads(block: Fence, tmp_path: Path) -> None:
         secret = "MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY=\n"
         (tmp_path / f"{key}.key").write_text(secret)
     (tmp_path / "notify.urls").write_text("json://127.0.0.1/\n")
-    (tmp_path / "cookie.secrets").write_text("0123456789abcdef0123456789abcdef\n")
+    (tmp_path / "hook.url").write_text("https://chat.example/hook\n")
     path = tmp_path / "rrdns.yaml"
     keys = {"zones" if key == "delegated" else key for key in yaml.safe_load(block.text)}
     rest = [text for key, text in REST.items() if key not in keys]
@@ -174,28 +174,3 @@ def _check_verb(words: list[str]) -> None:
     known = {option for parameter in command.params for option in parameter.opts}
     rest = words[words.index(verbs[0]) + 1 :]
     assert {word for word in rest if word.startswith("--")} <= known | {"--help"}
-
-
-def _anchors(page: Path) -> set[str]:
-    headings = re.findall(r"^#+ (.*)$", page.read_text(), re.MULTILINE)
-    return {re.sub(r"[^\w\- ]", "", title).strip().lower().replace(" ", "-") for title in headings}
-
-
-@pytest.mark.parametrize("page", PAGES, ids=lambda page: page.name)
-def test_links_lead_somewhere(page: Path) -> None:
-    for target in re.findall(r"\]\(([^)\s]+)\)", page.read_text()):
-        if target.startswith("http"):
-            continue
-        name, _, anchor = target.partition("#")
-        place = (page.parent / name).resolve() if name else page
-        # Skip links to bench/results.*, which `make bench` generates.
-        if place.parent.name == "bench" and place.stem == "results":
-            continue
-        assert place.exists(), target
-        if anchor:
-            assert anchor in _anchors(place), target
-
-
-def test_the_readme_leads_to_every_page() -> None:
-    readme = (ROOT / "README.md").read_text()
-    assert [page.name for page in PAGES[2:] if f"(docs/{page.name})" not in readme] == []

@@ -31,6 +31,6 @@ def test_every_file_of_the_state_directory_is_documented() -> None:
     )
     # index.json is not a state file of its own: it is inside accepted.zip.
     kept = {*found, "seals", "journals", "sources", "keys"} - {"index.json"}
-    table = (ROOT / "docs/operations.md").read_text().partition("| file | has |")[2]
+    table = (ROOT / "docs/api.md").read_text().partition("| file | has |")[2]
     cells = re.findall(r"^\| (`[^|]+`) \|", table, re.MULTILINE)
     assert set(re.findall(r"`([\w.-]+)/?`", " ".join(cells))) == kept

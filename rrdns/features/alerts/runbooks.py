@@ -21,7 +21,7 @@ def _manual_directory() -> Path | None:
 
 
 def runbook_line(runbook: str) -> str:
-    """Return the line of a notification for a runbook such as ``docs/alerts.md#limits``."""
+    """Return the line of a notification for a runbook such as ``docs/dnssec.md#dane``."""
     directory = _manual_directory()
     if directory is None:
         return f"Runbook: {runbook} in the source of rrdns"

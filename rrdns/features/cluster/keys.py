@@ -1,4 +1,4 @@
-"""The layout of keys and values in etcd, as listed in docs/cluster.md.
+"""The layout of keys and values in etcd, as listed in docs/api.md.
 
 Other programs may write below the prefix, so all values are validated and invalid ones ignored.
 """

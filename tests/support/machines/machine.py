@@ -10,20 +10,22 @@ from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
-from rrdns.config.files.loader import load
+import yaml
+
 from support.machines.netns import namespace
 from support.machines.processes import Background, background
 from support.machines.programs import require_program
-from tools.fences import ROOT
+from tools.fences import ROOT, fences
 
 # The files of a repository clone that the manual's commands refer to.
 SOURCE = (
     *("LICENSE", "MANIFEST.in", "Makefile", "README.md", "pyproject.toml", "setup.py"),
     *("agent", "config", "deploy", "man", "rrdns", "systemd"),
 )
-SHIPPED = ROOT / "config" / "rrdns.yaml"
-# A fourth mail node that the shipped configuration lacks, and the test machine's own address.
-OTHERS = {"server4": ("192.0.2.41", "192.0.2.42")}
+# The configuration that the manual's examples share.
+(EXAMPLE,) = (fence.text for fence in fences(ROOT / "README.md") if fence.language == "yaml")
+# A fourth mail node that the example lacks, and the test machine's own address.
+OTHERS = {"filter4": ("192.0.2.41",)}
 OWN = "198.51.100.53"
 # The private /opt must still show the host's contents, which may include the running Python.
 _MOUNTS = """\
@@ -33,7 +35,6 @@ mkdir /mnt/opt && cp -a /etc /mnt/etc
 for found in /opt/*; do
   [ -d "$found" ] && mkdir "/mnt$found" && mount --rbind "$found" "/mnt$found"
 done
-rm -rf /mnt/etc/rrdns && cp -a "$1" /mnt/etc/rrdns
 mkdir -p /mnt/etc/bash_completion.d
 mount --bind /mnt/etc /etc
 mount --rbind /mnt/opt /opt
@@ -47,8 +48,8 @@ exec sleep infinity
 # A script that undoes the changes made by one manual page's commands, before the next page.
 _FRESH = """\
 rm -rf /etc/rrdns /run/rrdns /var/lib/rrdns
-cp -a "$SHIPPED" /etc/rrdns
-mkdir /run/rrdns /var/lib/rrdns
+mkdir /etc/rrdns /run/rrdns /var/lib/rrdns
+printf %s "$EXAMPLE" >/etc/rrdns/rrdns.yaml
 ! getent passwd rrdns >/dev/null || userdel rrdns
 """
 
@@ -96,25 +97,22 @@ class Machine:
             yield
 
     def refresh(self) -> None:
-        """Reset the machine's rrdns configuration and state to the shipped defaults."""
-        done = self.run(_FRESH, SHIPPED=str(SHIPPED.parent))
+        """Reset the machine's rrdns configuration to the example, and clear its state."""
+        done = self.run(_FRESH, EXAMPLE=EXAMPLE)
         assert done.returncode == 0, done.stdout
 
 
 @contextmanager
 def machine(directory: Path) -> Iterator[Machine]:
-    """Make a machine with the shipped configurations in /etc/rrdns; needs root."""
+    """Make a machine that reaches the nodes of the manual's example; needs root."""
     require_program("nsenter")
-    nodes = {
-        node.name: [target.address for targets in node.roles.values() for target in targets]
-        for node in load(SHIPPED).config.nodes
-    }
+    nodes = {name: [address] for name, address in yaml.safe_load(EXAMPLE)["nodes"].items()}
     nodes |= {name: list(addresses) for name, addresses in OTHERS.items()}
     with ExitStack() as stack:
         addresses = [address for own in nodes.values() for address in own]
         inside = stack.enter_context(namespace(OWN, *addresses))
         started = [stack.enter_context(_node(inside.command(), *node)) for node in nodes.items()]
-        words = inside.command("sh", "-c", _MOUNTS, "sh", str(SHIPPED.parent))
+        words = inside.command("sh", "-c", _MOUNTS)
         base = Background(words, directory / "machine.log")
         stack.callback(base.kill)
         base.wait_for_output("mounted")
