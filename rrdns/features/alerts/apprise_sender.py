@@ -2,52 +2,151 @@
 
 Apprise blocks, and imports a module for each of its services. In a process of its own it costs the
 server no memory and can be killed. The request is JSON on standard input, because a command line
-would show the URL to all users. The last line of standard error says why it failed.
+would show the URL to all users. After a failure, the last line of standard error is a `Failure`.
 """
 
+import errno
 import json
 import logging
 import os
+import re
+import smtplib
+import socket
 import ssl
 import sys
+from collections.abc import Sequence
+from hashlib import sha256
+from typing import Any, NamedTuple
+
+_NOT_CONNECTED = (errno.ECONNREFUSED, errno.EHOSTUNREACH, errno.ENETUNREACH)
 
 
-class _Warnings(logging.Handler):
-    """Collects Apprise's log warnings: Apprise reports the cause of a failure only there."""
+class Failure(NamedTuple):
+    """Why a URL was not notified, or only in part.
+
+    - `cause` quotes nothing. `detail` is Apprise's text, which may quote the URL.
+    - `delivered`: the digests of the recipients that have the notification.
+    - `is_unavailable`: the receiver was not reached, so a retry cannot send a second copy.
+    - `is_final`: the other recipients were refused for good.
+    """
+
+    cause: str
+    detail: str = ""
+    delivered: Sequence[str] = ()
+    is_unavailable: bool = False
+    is_final: bool = False
+
+
+class _Log(logging.Handler):
+    """Collects Apprise's warnings and the exceptions that it handles: it only logs a failure."""
 
     def __init__(self) -> None:
-        super().__init__(logging.WARNING)
-        self.texts: list[str] = []
+        super().__init__()
+        self.warnings: list[str] = []
+        self.errors: list[OSError] = []
+        logger = logging.getLogger("apprise")
+        logger.handlers, logger.propagate = [self], False
+        logger.setLevel(logging.DEBUG)
 
     def emit(self, record: logging.LogRecord) -> None:
-        """Store the log record's message as a single line."""
-        self.texts.append(" ".join(record.getMessage().split()))
+        """Store a warning, and the first cause of the exception that is being handled."""
+        # Apprise's deprecation notices have a level of their own.
+        if record.levelno in (logging.WARNING, logging.ERROR):
+            self.warnings.append(record.getMessage())
+        error = sys.exception()
+        while error is not None and error.__context__ is not None:
+            error = error.__context__
+        if isinstance(error, OSError):
+            self.errors.append(error)
 
 
-def send(url: str, subject: str, text: str) -> str | None:
-    """Send a notification; return the error, or None if it was delivered."""
+def _service(url: str) -> Any:
+    """Return Apprise's object for a URL; raises ValueError with a text that does not quote it."""
     try:
         import apprise
     except ImportError:
-        return "Apprise is not installed: run make install EXTRAS=apprise"
-    warnings = _Warnings()
-    logging.getLogger("apprise").addHandler(warnings)
-    service = apprise.Apprise.instantiate(url)
+        raise ValueError("Apprise is not installed: run make install EXTRAS=apprise") from None
+    # After a redirect, Apprise would fetch a login page and take its status for success.
+    service = apprise.Apprise.instantiate(url, apprise.AppriseAsset(http_redirects=False))
     if service is None:
-        # Do not pass on Apprise's own error message: it quotes the URL, which is a secret.
-        return "Apprise does not accept this URL"
+        raise ValueError("Apprise does not accept this URL")
+    return service
+
+
+def url_problem(url: str) -> str | None:
+    """Return what is wrong with a URL, or None; sends nothing."""
+    log = _Log()
+    try:
+        _service(url)
+    except ValueError as error:
+        return str(error)
+    if log.warnings:
+        return "Apprise ignores a part of this URL: percent-encode its special characters"
+    return None
+
+
+def send(url: str, subject: str, text: str, delivered: list[str]) -> Failure | None:
+    """Send a notification to those recipients of a URL whose digests are not in `delivered`."""
+
+    def digest(recipient: object) -> str:
+        return sha256(repr((url, recipient)).encode()).hexdigest()[:16]
+
+    log = _Log()
+    try:
+        service = _service(url)
+    except ValueError as error:
+        return Failure(str(error))
+    from apprise import Apprise, NotifyFormat
+
+    # Apprise's services call these for each recipient, but its own record ends with the process.
+    service.is_delivered = lambda recipient, **_: digest(recipient) in delivered
+    service.mark_delivered = lambda recipient, **_: delivered.append(digest(recipient))
     # Truncate the text to the service's size limit, because most services refuse a longer one. For
     # a service without titles, leave room for the subject, which then goes into the body.
     room = service.body_maxlen - (0 if service.title_maxlen > 0 else len(subject) + 20)
-    if apprise.Apprise(service).notify(
-        text[: max(room, 1)], subject, body_format=apprise.NotifyFormat.TEXT
-    ):
+    log.errors.clear()
+    if Apprise(service).notify(text[: max(room, 1)], subject, body_format=NotifyFormat.TEXT):
         return None
-    return f"{service.service_name}: {warnings.texts[0] if warnings.texts else 'not delivered'}"
+    failure = _failure(log, delivered)
+    return failure._replace(cause=f"{service.service_name}: {failure.cause}")
+
+
+def _failure(log: _Log, delivered: Sequence[str]) -> Failure:
+    error = log.errors[-1] if log.errors else None
+    detail = "; ".join(log.warnings) if error is None else str(error)
+    # Apprise raises no exception if the relay takes a mail for some of its To and Cc addresses.
+    if refusal := re.search(r"SMTP recipient \S+ was refused: (\d{3})", detail):
+        return Failure(f"the relay refused a recipient ({refusal[1]})", detail, is_final=True)
+    cause, is_unavailable, is_final = "not delivered", False, False
+    if isinstance(error, smtplib.SMTPRecipientsRefused):
+        codes = [code for code, _ in error.recipients.values()]
+        cause = f"the relay refused a recipient ({codes[0]})"
+        is_final = bool(delivered) and all(map(_is_refused_for_good, log.errors))
+    elif isinstance(error, smtplib.SMTPAuthenticationError):
+        cause, is_unavailable = f"the relay refused the login ({error.smtp_code})", True
+    elif isinstance(error, smtplib.SMTPResponseException):
+        cause = f"the relay replied {error.smtp_code}"
+        is_unavailable = not isinstance(error, smtplib.SMTPDataError)
+    elif isinstance(error, ssl.SSLError):
+        cause, is_unavailable = "TLS failed", True
+    elif error is not None:
+        cause = error.strerror or type(error).__name__
+        is_unavailable = isinstance(error, socket.gaierror) or error.errno in _NOT_CONNECTED
+    elif status := re.search(r"error=(\d{3})\b", detail):
+        advice = ": configure the URL that it redirects to" if status[1][0] == "3" else ""
+        cause = f"it answered {status[1]}{advice}"
+    return Failure(cause, detail, delivered, is_unavailable, is_final)
+
+
+def _is_refused_for_good(error: OSError) -> bool:
+    return isinstance(error, smtplib.SMTPRecipientsRefused) and all(
+        code >= 500 for code, _ in error.recipients.values()
+    )
 
 
 if __name__ == "__main__":
     # Trust this machine's certificate authorities, as webhooks do, and not those of certifi.
     if authorities := ssl.get_default_verify_paths().cafile:
         os.environ.setdefault("REQUESTS_CA_BUNDLE", authorities)
-    sys.exit(send(**json.load(sys.stdin)))
+    result = send(**json.load(sys.stdin))
+    sys.exit(result and json.dumps(result))

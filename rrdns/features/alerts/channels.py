@@ -10,32 +10,43 @@ import socket
 import stat
 import sys
 from asyncio.subprocess import DEVNULL, PIPE
-from collections.abc import Iterator, Mapping, Sequence
+from base64 import b64encode
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
+from email import policy
+from email.message import EmailMessage
+from email.utils import formatdate, make_msgid
 from hashlib import sha256
+from http.client import responses
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Protocol
+from smtplib import SMTP, SMTPDataError, SMTPException, SMTPResponseException, SMTPSenderRefused
+from typing import Any, Protocol, TypeVar
+from urllib.parse import unquote_to_bytes, urlsplit
 
+from rrdns.features.alerts.apprise_sender import Failure
 from rrdns.features.alerts.messages import chat, mail, one_line, without_mentions
 from rrdns.features.alerts.model import AlertSettings
+from rrdns.features.alerts.url_files import read_urls, read_webhook_url, without_secrets
+from rrdns.features.domain_sources.fetcher import FetchError
+from rrdns.features.domain_sources.http_headers import read_headers
 from rrdns.prober.hostname import full_host_name
 from rrdns.process.programs import how_ended, why_not_started
 from rrdns.process.threads import run_in_thread
 
-if TYPE_CHECKING:
-    from smtplib import SMTP
-
 Document = Mapping[str, Any]
 SmtpReply = tuple[int, bytes]
+T = TypeVar("T")
 
 # The key under which a queued notification lists the recipients that have not received it yet.
 PENDING_RECIPIENTS = "pendingRecipients"
+# The key for the recipients that have received it, although their Apprise URL is still pending.
+DELIVERED_RECIPIENTS = "deliveredRecipients"
 
 _SECONDS = 30.0
 _SMTP = ("localhost", 25)
 _SMTP_SECONDS = 10.0
 _NOT_TAKEN = "the local mail server (port 25) did not accept the message"
-_KEPT_BYTES = 1 << 12
+_KEPT_BYTES = 1 << 16
 _LAST_WORDS_SECONDS = 0.1
 _SHOWN_CHARACTERS = 200
 # Usual directories of sendmail that a service's PATH may lack.
@@ -49,7 +60,15 @@ _MISCONFIGURED = frozenset({401, 403, 404, 405, 407, 410})
 
 
 class HookError(Exception):
-    """A notification was not delivered. It is retried, and later ones are tried meanwhile."""
+    """A notification was not delivered. It is retried, and later ones are tried meanwhile.
+
+    The text goes to the log and the status page, so it never quotes a webhook or a program, which
+    may repeat a secret. What they said is in `detail`, which only a test notification shows.
+    """
+
+    def __init__(self, text: str, detail: str = "") -> None:
+        super().__init__(text)
+        self.detail = detail
 
 
 class UnavailableError(HookError):
@@ -63,9 +82,15 @@ class RefusedError(HookError):
 class PartialDeliveryError(HookError):
     """Only some recipients have the notification; it is retried for those in `deferred`."""
 
-    def __init__(self, text: str, deferred: Sequence[str] = ()) -> None:
-        super().__init__(text)
-        self.deferred = list(deferred)
+    def __init__(
+        self,
+        text: str,
+        deferred: Sequence[str] = (),
+        detail: str = "",
+        delivered: Sequence[str] = (),
+    ) -> None:
+        super().__init__(text, detail)
+        self.deferred, self.delivered = list(deferred), list(delivered)
 
 
 class _NoServerError(UnavailableError):
@@ -73,11 +98,7 @@ class _NoServerError(UnavailableError):
 
 
 class _ExitError(HookError):
-    """A program ended with a status other than 0; `last_line` is from its stderr."""
-
-    def __init__(self, text: str, last_line: str) -> None:
-        super().__init__(text)
-        self.last_line = last_line
+    """A program ended with a status other than 0."""
 
 
 class Hook(Protocol):
@@ -109,7 +130,12 @@ class Command:
 
     async def send(self, message: Document) -> None:
         """Run the command; raises HookError unless it exits with status 0."""
-        await _run(_split(self._words), json.dumps(message).encode() + b"\n")
+        words = _split(self._words)
+        try:
+            await _run(words, json.dumps(message).encode() + b"\n")
+        except HookError as error:
+            error.detail = _excerpt(error.detail, [word for word in words if "://" in word])
+            raise
 
 
 def _split(words: Sequence[str]) -> Sequence[str]:
@@ -148,7 +174,7 @@ class Mail:
         except PartialDeliveryError:
             raise
         except HookError as error:
-            raise HookError(f"{smtp_error}{error}") from None
+            raise HookError(f"{smtp_error}{error}", _excerpt(error.detail)) from None
 
 
 async def _send_by_sendmail(program: str, message: Document, recipients: Sequence[str]) -> None:
@@ -169,21 +195,20 @@ async def _send_by_sendmail(program: str, message: Document, recipients: Sequenc
         raise errors[recipients[0]]
     if errors:
         text = "; ".join(f"{recipient}: {error}" for recipient, error in errors.items())
-        raise PartialDeliveryError(f"only some recipients were accepted: {text}", list(errors))
+        detail = _excerpt("; ".join(error.detail for error in errors.values() if error.detail))
+        raise PartialDeliveryError(
+            f"only some recipients were accepted: {text}", list(errors), detail
+        )
 
 
 def _mail(message: Document, recipients: Sequence[str], sender: str | None = None) -> bytes:
     """Return a mail; without `sender`, sendmail adds the headers From and Message-ID."""
-    from email.message import EmailMessage
-    from email.policy import SMTP
-    from email.utils import formatdate, make_msgid
-
     subject, text = mail(message)
     # Do not fold an ASCII subject, so that mail filters can match it. A non-ASCII subject must be
     # folded, because RFC 2047 limits the length of encoded words.
     width = 900 if subject.isascii() else 76
     email = EmailMessage(
-        SMTP.clone(linesep="\n" if sender is None else "\r\n", max_line_length=width)
+        policy.SMTP.clone(linesep="\n" if sender is None else "\r\n", max_line_length=width)
     )
     if sender is not None:
         email["From"] = f"rrdns <{sender}>"
@@ -199,8 +224,6 @@ def _mail(message: Document, recipients: Sequence[str], sender: str | None = Non
 
 def _send_by_smtp(message: Document, recipients: Sequence[str]) -> None:
     """Submit a mail on port 25, for when sendmail is missing or cannot gain its privileges."""
-    from smtplib import SMTP, SMTPDataError, SMTPException, SMTPResponseException
-
     try:
         server = SMTP(*_SMTP, socket.gethostname(), _SMTP_SECONDS)
         try:
@@ -231,11 +254,9 @@ def _send_by_smtp(message: Document, recipients: Sequence[str]) -> None:
 
 
 def _transaction(
-    server: "SMTP", message: Document, recipients: Sequence[str]
+    server: SMTP, message: Document, recipients: Sequence[str]
 ) -> dict[str, SmtpReply]:
     """Send a mail to the accepted recipients; return the SMTP reply for each refused one."""
-    from smtplib import SMTPDataError, SMTPSenderRefused
-
     host_name = full_host_name() or socket.gethostname()
     sender = f"rrdns@{host_name}"
     server.ehlo_or_helo_if_needed()
@@ -274,7 +295,12 @@ def _refusals(recipients: Mapping[str, SmtpReply]) -> str:
 
 def _reply(code: int, text: bytes | str) -> str:
     decoded = text if isinstance(text, str) else text.decode("utf-8", "replace")
-    return " ".join(one_line(f"{code} {decoded}").split())[:_SHOWN_CHARACTERS]
+    return _excerpt(f"{code} {decoded}")
+
+
+def _excerpt(text: str, secrets: Iterable[str] = ()) -> str:
+    """Return the start of another program's text as one line, without the words of `secrets`."""
+    return " ".join(one_line(without_secrets(text, secrets)).split())[:_SHOWN_CHARACTERS]
 
 
 def _may_gain_privileges() -> bool:
@@ -305,26 +331,29 @@ class Page:
         """Post the notification to the webhook; HTTP redirects are not followed."""
         import aiohttp
 
-        from rrdns.features.domain_sources.fetcher import FetchError
         from rrdns.features.domain_sources.http_client import request_options, via_proxy
-        from rrdns.features.domain_sources.http_headers import read_headers
         from rrdns.features.domain_sources.url import about_tls, reason_of, trust
 
         timeout = aiohttp.ClientTimeout(total=_SECONDS)
         via = via_proxy(self._url)
         try:
-            headers = read_headers(self._headers_file)
-            options = request_options(self._url, await trust(self._url))
+            url, headers = _without_login(self._url)
+            headers |= read_headers(self._headers_file)
+            options = request_options(url, await trust(url))
             async with (
                 aiohttp.ClientSession(timeout=timeout, headers=headers) as session,
                 session.post(json={**message, **chat(message)}, **options) as response,
             ):
-                answered = f"it answered {_reply(response.status, response.reason or '')}{via}"
+                status = f"{response.status} {responses.get(response.status, '')}".strip()
+                answered = f"it answered {status}{via}"
                 if 300 <= response.status < 400:
                     raise HookError(f"{answered}: configure the URL that it redirects to")
                 if not response.ok:
-                    detail = _error_detail(await response.content.read(_KEPT_BYTES))
-                    raise _error_of_status(response.status)(answered + detail)
+                    body = (await response.content.read(_KEPT_BYTES)).decode("utf-8", "replace")
+                    # Show a short error such as Slack's `no_text`, but no HTML.
+                    detail = _excerpt(body, [self._url, *headers.values()])
+                    kind = _error_of_status(response.status)
+                    raise kind(answered, "" if detail.startswith("<") else detail)
         except FetchError as error:
             raise HookError(str(error)) from None
         except TimeoutError:
@@ -342,6 +371,18 @@ class Page:
             # Do not treat the webhook as unavailable: some servers reset the connection only
             # because this one request is too large.
             raise HookError(f"cannot be reached{via}: {reason_of(error)}") from None
+        except ValueError:
+            raise UnavailableError("the URL is invalid") from None
+
+
+def _without_login(url: str) -> tuple[str, dict[str, str]]:
+    """Move a URL's user and password into a header, because aiohttp encodes only Latin-1."""
+    login, at, _ = urlsplit(url).netloc.rpartition("@")
+    if not at:
+        return url, {}
+    user, _, password = login.partition(":")
+    credentials = b64encode(unquote_to_bytes(f"{user}:{password}")).decode()
+    return url.replace(f"{login}@", "", 1), {"Authorization": f"Basic {credentials}"}
 
 
 class PrivatePage:
@@ -353,9 +394,7 @@ class PrivatePage:
 
     async def send(self, message: Document) -> None:
         """Read the webhook's URL from its file, and post the notification there."""
-        url, *others = (await _read_urls(self._url_file)).values()
-        if others or not url.startswith(("https://", "http://")):
-            raise UnavailableError(f"{self._url_file}: must contain one https:// or http:// URL")
+        url = await _read(read_webhook_url, self._url_file)
         await Page(url, self._headers_file).send(message)
 
 
@@ -366,64 +405,60 @@ class Apprise:
         self._file = file
 
     async def send(self, message: Document) -> None:
-        """Send a notification to the URLs that have not received it yet."""
+        """Send a notification to the URLs and recipients that have not received it yet."""
         # Identify each URL by its digest: the queue is saved to disk, and the URLs are secrets.
         targets = {
             sha256(url.encode()).hexdigest()[:16]: (line, url)
-            for line, url in (await _read_urls(self._file)).items()
+            for line, url in (await _read(read_urls, self._file)).items()
         }
         # Send to the URLs that are still pending. If none of them is in the file any more, the
         # operator has probably corrected one, so send to all URLs.
         digests = [each for each in targets if each in message.get(PENDING_RECIPIENTS, ())]
         digests = digests or list(targets)
         results = await asyncio.gather(*(self._send_to(*targets[one], message) for one in digests))
-        errors = {digest: error for digest, error in zip(digests, results, strict=True) if error}
-        text = "; ".join(errors.values())
-        if len(errors) == len(digests):
-            raise HookError(text)
-        if errors:
-            raise PartialDeliveryError(f"only some URLs were notified: {text}", list(errors))
+        failures = {digest: one for digest, one in zip(digests, results, strict=True) if one}
+        if not failures:
+            return
+        text = "; ".join(one.cause for one in failures.values())
+        detail = "; ".join(one.detail for one in failures.values() if one.detail)
+        deferred = [digest for digest, one in failures.items() if not one.is_final]
+        delivered = {each for one in failures.values() for each in one.delivered}
+        if deferred != digests or delivered.difference(message.get(DELIVERED_RECIPIENTS, ())):
+            text = f"only some recipients were notified: {text}"
+            raise PartialDeliveryError(text, deferred, detail, sorted(delivered))
+        is_unavailable = all(one.is_unavailable for one in failures.values())
+        raise (UnavailableError if is_unavailable else HookError)(text, detail)
 
-    async def _send_to(self, line: int, url: str, message: Document) -> str | None:
-        """Send a notification to one Apprise URL; return the error, or None on success.
+    async def _send_to(self, line: int, url: str, message: Document) -> Failure | None:
+        """Send a notification to one Apprise URL.
 
-        The error names the URL by its line number in the file, because the URL is a secret.
+        A failure names the URL by its line number in the file, because the URL is a secret.
         """
         subject, text = map(without_mentions, mail(message))
-        request = json.dumps({"url": url, "subject": subject, "text": text})
+        delivered = message.get(DELIVERED_RECIPIENTS, ())
+        request = json.dumps({"url": url, "subject": subject, "text": text, "delivered": delivered})
         try:
             await _run(_APPRISE_SENDER, request.encode())
-        except _ExitError as error:
-            return f"{self._file}, line {line}: {error.last_line or error}"
         except HookError as error:
-            return f"{self._file}, line {line}: {error}"
+            failure = Failure(str(error), error.detail)
+            with suppress(ValueError, TypeError):
+                failure = Failure(*json.loads(error.detail))
+            cause = f"{self._file}, line {line}: {failure.cause}"
+            return failure._replace(cause=cause, detail=_excerpt(failure.detail, [url]))
         return None
 
 
-async def _read_urls(file: str) -> dict[int, str]:
-    """Return the URLs of a file by line number, at least one; raises UnavailableError."""
-    from rrdns.features.domain_sources.fetcher import FetchError, read_secret
-
+async def _read(read: Callable[[str], T], file: str) -> T:
     try:
-        text = await run_in_thread(read_secret, file)
+        return await run_in_thread(read, file)
     except FetchError as error:
         raise UnavailableError(str(error)) from None
-    lines = enumerate(map(str.strip, text.splitlines()), 1)
-    if url_by_line := {number: line for number, line in lines if line[:1] not in ("", "#")}:
-        return url_by_line
-    raise UnavailableError(f"{file}: holds no URL")
 
 
 def _error_of_status(status: int) -> type[HookError]:
     if status in _TRY_LATER:
         return UnavailableError
     return HookError if status >= 500 or status in _MISCONFIGURED else RefusedError
-
-
-def _error_detail(page: bytes) -> str:
-    """Format a short error body, such as Slack's `no_text`, as a suffix; empty for HTML."""
-    text = " ".join(one_line(page.decode("utf-8", "replace")).split())
-    return f": {text[:_SHOWN_CHARACTERS]}" if text and not text.startswith("<") else ""
 
 
 class _Program(asyncio.SubprocessProtocol):
@@ -445,10 +480,9 @@ class _Program(asyncio.SubprocessProtocol):
         self.ended.set()
 
     @property
-    def stderr_suffix(self) -> str:
-        """The last line of stderr as a suffix for an error message; empty if there is none."""
-        last = one_line(self._stderr.decode("utf-8", "replace").strip().rpartition("\n")[2])
-        return f": {last[:_SHOWN_CHARACTERS]}" if last else ""
+    def last_line(self) -> str:
+        """The last line of stderr."""
+        return self._stderr.decode("utf-8", "replace").strip().rpartition("\n")[2]
 
 
 async def _run(words: Sequence[str], given: bytes) -> None:
@@ -473,7 +507,7 @@ async def _run(words: Sequence[str], given: bytes) -> None:
         await asyncio.sleep(_LAST_WORDS_SECONDS if transport.get_returncode() else 0)
     except TimeoutError:
         raise HookError(
-            f"{words[0]} did not finish within {_SECONDS:g} s{program.stderr_suffix}"
+            f"{words[0]} did not finish within {_SECONDS:g} s", program.last_line
         ) from None
     finally:
         # Kill the process group only if the command is still running. After a normal exit its
@@ -484,6 +518,4 @@ async def _run(words: Sequence[str], given: bytes) -> None:
             await program.ended.wait()
         transport.close()
     if code := transport.get_returncode():
-        raise _ExitError(
-            f"{words[0]} {how_ended(code)}{program.stderr_suffix}", program.stderr_suffix[2:]
-        )
+        raise _ExitError(f"{words[0]} {how_ended(code)}", program.last_line)

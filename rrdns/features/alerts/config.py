@@ -77,7 +77,9 @@ def alert_settings(
     if alerts.apprise_file is not None and find_spec("apprise") is None:
         message = "Apprise is not installed: run make install EXTRAS=apprise"
         report.warning(report.at("alerts", "apprise_file"), message)
-    if alerts.mail and not (command or url or alerts.apprise_file):
+    if not (command or url or alerts.apprise_file):
+        if not alerts.mail:
+            return AlertSettings()
         _lint_recipients(report, alerts.mail, world)
 
     def path(file: str | None) -> str | None:
@@ -90,4 +92,5 @@ def alert_settings(
         headers_file=None if url is None else path(url.headers_file),
         url_file=None if url is None else path(url.file),
         apprise_file=path(alerts.apprise_file),
+        repeat_seconds=alerts.repeat,
     )

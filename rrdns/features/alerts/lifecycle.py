@@ -5,7 +5,7 @@ resolves. Durations accumulate only while the server is evaluating, so neither a
 downtime fires or resolves an alert. These are pure functions over frozen values.
 """
 
-from collections.abc import Callable, Collection, Mapping
+from collections.abc import Callable, Collection, Iterable, Mapping
 from dataclasses import dataclass, replace
 from typing import Final, NamedTuple
 
@@ -28,6 +28,7 @@ class Alert:
     - `away_seconds`: how long the condition has been clear.
     - `told`: the ID of the notification group in which the alert fired; None while it is pending.
     - `sent_as`: the server's name in that notification; empty while the alert is pending.
+    - `sent_at`: when the firing alert was last sent, in Unix seconds.
     """
 
     key: Key
@@ -37,6 +38,7 @@ class Alert:
     away_seconds: float = 0.0
     told: str | None = None
     sent_as: str = ""
+    sent_at: float = 0.0
 
 
 class Change(NamedTuple):
@@ -95,6 +97,17 @@ def advance_alerts(
     begun = tuple(alerts[key] for key in _due(waiting))
     ended = tuple(alerts.pop(key) for key in _due(leaving))
     return Change(alerts, begun, ended)
+
+
+def groups_to_repeat(
+    alerts: Iterable[Alert], repeat_seconds: float | None, unix_now: float
+) -> set[str]:
+    """Return the notification groups in which one of these alerts is due for a reminder."""
+    if repeat_seconds is None:
+        return set()
+    # A clock that is set back must not hold up the reminders.
+    due = (each for each in alerts if abs(unix_now - each.sent_at) >= repeat_seconds)
+    return {each.told for each in due if each.told is not None}
 
 
 def renamed(alerts: Mapping[Key, Alert], instance: str) -> dict[Key, Alert]:

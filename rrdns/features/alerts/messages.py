@@ -16,7 +16,7 @@ from rrdns.features.alerts.lifecycle import Alert
 from rrdns.features.alerts.model import Key, with_instance
 from rrdns.features.alerts.outage import ADVICE, OUTAGE_RULES, RUNBOOK, down_nodes
 from rrdns.features.alerts.promql import Condition, EvaluationInput, History, Selector, seconds_of
-from rrdns.features.alerts.reasons import Reasons
+from rrdns.features.alerts.reasons import DRAINED, Reasons
 from rrdns.features.alerts.rules import RULES, Rule
 from rrdns.features.alerts.runbooks import runbook_line
 from rrdns.features.alerts.templates import written
@@ -49,8 +49,8 @@ _LINE_CHARACTERS: Final = 200
 # Below the limits of Discord (2,000) and of the other chat services (4,000 or more).
 _DISCORD_CHARACTERS: Final = 1900
 _CHAT_CHARACTERS: Final = 3900
-# Matches the @ of a chat mention such as @channel, but not that of a mail address.
-_CALL: Final = re.compile(r"(?<!\w)@")
+# Matches the start of a chat mention, such as @channel or <!here>, but not the @ of a mail address.
+_MENTION: Final = re.compile(r"(?<![^\W_])@|@(?=here|everyone)|<(?=!)")
 
 
 class RuleResults(NamedTuple):
@@ -278,6 +278,8 @@ def mail(message: Mapping[str, Any]) -> tuple[str, str]:
     """Return a notification's subject, in one line, and its text, in lines that fit a mail."""
     instance = message["alerts"][0]["labels"].get("instance", "rrdns")
     subject, lines = _about_outage(message) if "outage" in message else _about_alerts(message)
+    if message.get("reminder"):
+        subject = f"reminder: {subject}"
     text = "".join(
         textwrap.fill(line, _LINE_CHARACTERS, subsequent_indent="    ", break_on_hyphens=False)
         + "\n"
@@ -320,7 +322,9 @@ def _about_alerts(message: Mapping[str, Any]) -> tuple[str, list[str]]:
     if count > 1 and not (is_partial and len(news) == len(alerts)):
         summary += f", and {count - 1} more"
     # Put the most important part first: a phone shows only the start of the subject.
-    words = [f"resolved: {summary}" if over else summary, flow]
+    is_drained = all(each["annotations"].get("reason", "").startswith(DRAINED) for each in news)
+    resolved = "resolved by a drain" if is_drained else "resolved"
+    words = [f"{resolved}: {summary}" if over else summary, flow]
     subject = ". ".join(words if over or not is_alarming(flow) else reversed(words))
     paragraphs = _paragraphs(alerts, message["truncatedAlerts"], is_partial=is_partial)
     return subject, [one_line(f"{flow}."), "", *paragraphs]
@@ -357,7 +361,7 @@ def chat(message: Mapping[str, Any]) -> dict[str, str]:
 
 def without_mentions(text: str) -> str:
     """Return a text in which no chat service sees a mention such as @channel."""
-    return _CALL.sub("@\u200b", text)
+    return _MENTION.sub("\\g<0>\u200b", text)
 
 
 def _paragraph(alert: Document, heading: str) -> Iterable[str]:

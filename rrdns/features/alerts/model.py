@@ -7,6 +7,8 @@ Labels = frozenset[tuple[str, str]]
 # Identifies an alert: the name of its rule, and the labels of its series.
 Key = tuple[str, Labels]
 
+# By default, an alert that still fires is sent again after this time.
+REPEAT_SECONDS = 86_400.0
 
 # Labels that identify the reporting server, and so differ within a cluster.
 _OWN_LABELS = frozenset({"job", "instance"})
@@ -36,6 +38,7 @@ class AlertSettings:
     headers_file: str | None = None
     url_file: str | None = None
     apprise_file: str | None = None
+    repeat_seconds: float | None = REPEAT_SECONDS
 
     @property
     def secret_files(self) -> list[str]:

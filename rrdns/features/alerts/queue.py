@@ -1,7 +1,12 @@
 """The delivery queue of one notification channel, with retries and handling of refusals.
 
-Notifications are sent in order, but one that fails never blocks the next, and none is dropped
-without an error in the log.
+Notifications are sent in order, and none is dropped without an error in the log. The error of a
+failed attempt decides what happens next:
+
+- UnavailableError: nothing can have arrived. Later notifications wait for this one.
+- RefusedError: the notification is shortened, and dropped if that does not help.
+- PartialDeliveryError: it is retried for the remaining recipients only.
+- Any other HookError: it is retried, and later notifications do not wait.
 """
 
 import asyncio
@@ -12,6 +17,7 @@ from collections.abc import Callable, Iterable
 from typing import Any
 
 from rrdns.features.alerts.channels import (
+    DELIVERED_RECIPIENTS,
     PENDING_RECIPIENTS,
     Hook,
     HookError,
@@ -28,25 +34,21 @@ _log = logging.getLogger("rrdns.alerts")
 FIRST_PAUSE_SECONDS = 10.0
 _LONGEST_PAUSE_SECONDS = 900.0
 MAX_WAITING = 100
-# A notification that keeps failing after a later one was delivered is probably undeliverable, so it
-# is dropped after this many more failures.
-MAX_FAILURES_WHEN_OVERTAKEN = 10
+# A failed attempt may still have reached somebody, so there are few retries: for about 50 minutes.
+# An unavailable receiver is tried for about a day.
+MAX_FAILURES = 10
+MAX_ATTEMPTS = 100
 _SHOW_LOSS_SECONDS = 86_400.0
 
 Message = dict[str, Any]
 
 
 class _Entry:
-    """A queued notification.
-
-    `failures` counts its failed attempts, but only from the time when a later notification was
-    delivered. Until then the fault may lie with the channel.
-    """
+    """A queued notification. `failures` counts the attempts in which the receiver was available."""
 
     def __init__(self, message: Message) -> None:
         self.message = message
-        self.is_overtaken = False
-        self.failures = 0
+        self.attempts = self.failures = 0
         self.error: str | None = None
 
 
@@ -87,13 +89,14 @@ class AlertQueue:
         if len(self._entries) >= MAX_WAITING:
             self._drop(self._entries[0], f"more than {MAX_WAITING} were waiting")
         self._entries.append(_Entry(message))
+        self._discard_outdated()
         self._added.set()
 
     async def test(self, message: Message) -> str | None:
         """Send a notification immediately, bypassing the queue; return the error or None."""
         error = await self._attempt(message)
         if error is not None:
-            return str(error)
+            return f"{error}: {error.detail}" if error.detail else str(error)
         # The test notification has shown the operator that the channel works, so clear earlier
         # errors.
         self._loss = None
@@ -116,7 +119,7 @@ class AlertQueue:
                     error = await self._deliver(entry)
                     if entry not in self._entries or isinstance(error, PartialDeliveryError):
                         on_change()
-                    if isinstance(error, UnavailableError):
+                    if isinstance(error, UnavailableError) and not _is_partly_delivered(entry):
                         break
             with contextlib.suppress(TimeoutError):
                 async with asyncio.timeout(pause if self._entries else None):
@@ -136,19 +139,25 @@ class AlertQueue:
             message = shortened(message)
             error = await self._attempt(message)
         self.idle.set()
-        # The queue may have overflowed and dropped this notification while it was being sent.
+        # A new notification may have displaced this one while it was being sent.
         if entry not in self._entries:
             return error
+        entry.attempts += 1
+        entry.failures += not isinstance(error, UnavailableError)
         if error is None or (isinstance(error, PartialDeliveryError) and not error.deferred):
-            self._remove_delivered(entry)
-        elif isinstance(error, PartialDeliveryError):
-            entry.message = {**message, PENDING_RECIPIENTS: error.deferred}
-        elif entry.is_overtaken and not isinstance(error, UnavailableError):
-            entry.failures += 1
-        if isinstance(error, RefusedError) or entry.failures >= MAX_FAILURES_WHEN_OVERTAKEN:
+            self._entries.remove(entry)
+        elif (
+            isinstance(error, RefusedError)
+            or entry.failures >= MAX_FAILURES
+            or entry.attempts >= MAX_ATTEMPTS
+        ):
             self._drop(entry, str(error))
             self._show_error(None)
             return error
+        elif isinstance(error, PartialDeliveryError):
+            progress = {PENDING_RECIPIENTS: error.deferred, DELIVERED_RECIPIENTS: error.delivered}
+            entry.message = message | progress
+        self._discard_outdated()
         text = None if error is None else str(error)
         if text is not None and text != entry.error:
             retry = "will retry: " if entry in self._entries else ""
@@ -168,19 +177,21 @@ class AlertQueue:
         _log.info("event=alert_told hook=%s status=%s", self._name, message["status"])
         return None
 
-    def _remove_delivered(self, delivered: _Entry) -> None:
-        for earlier in self._entries[: self._entries.index(delivered)]:
-            earlier.is_overtaken = True
-            # Drop an older notification about the same group of alerts. If it were sent now, it
-            # would reopen an incident that the newer notification has closed.
-            if earlier.message["groupKey"] == delivered.message["groupKey"]:
-                self._entries.remove(earlier)
+    def _discard_outdated(self) -> None:
+        """Discard each failed notification whose group of alerts has a newer one.
+
+        A retry could arrive after the newer notification, and reopen the incident that it closed.
+        """
+        newest = {entry.message["groupKey"]: entry for entry in self._entries}
+        for entry in list(self._entries):
+            has_failed = entry.failures or _is_partly_delivered(entry)
+            if has_failed and entry is not newest[entry.message["groupKey"]]:
+                self._entries.remove(entry)
                 _log.error(
                     "event=alert_not_told hook=%s: replaced by a later notification: %s",
                     self._name,
-                    mail(earlier.message)[0],
+                    mail(entry.message)[0],
                 )
-        self._entries.remove(delivered)
 
     def _drop(self, entry: _Entry, reason: str) -> None:
         self._entries.remove(entry)

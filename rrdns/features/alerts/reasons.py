@@ -7,6 +7,9 @@ from rrdns.web.words import result_text
 
 Document = Mapping[str, Any]
 
+# The reason of an alert that has ended because its node was drained begins with this word.
+DRAINED: Final = "drained"
+
 _OF_FILES: Final = ("RrdnsReloadFailed", "RrdnsConfigStale")
 _OF_CHECKS: Final = ("RrdnsBlind", "RrdnsCheckerStale", "RrdnsChecksVoid")
 
@@ -21,9 +24,8 @@ class Reasons:
     def __init__(self, status: Document, *, over: bool = False) -> None:
         self._status = status
         self._nodes = {
-            (one["node"], one["role"], one["address"]): result_text(one["last"])
+            (one["node"], one["role"], one["address"]): _of_node(one, over=over)
             for one in status["nodes"]
-            if one["last"] is not None and (over or one["last"]["result"] != "ok")
         }
         self._warnings = {
             (one["node"], one["role"], one["address"], each["check"], each["warning"]): each["text"]
@@ -56,6 +58,17 @@ class Reasons:
             peers = (one for one in others if one["address"] in labels["server"])
             return next((_other(one, labels.get("about", "")) for one in peers), "")
         return self._nodes.get(place) or self._sources.get(labels.get("source")) or ""
+
+
+def _of_node(entry: Document, *, over: bool) -> str:
+    """Return an address's last check result, or the drain that has ended its alert."""
+    last, override = entry["last"], entry.get("override")
+    agent = entry.get("checks", {}).get("agent", {}).get("last")
+    if over and override and override["state"] == "down":
+        return f"{DRAINED}: {override['reason'] or 'no reason was given'}"
+    if over and agent and agent["result"] == "agent_drain":
+        return f"{DRAINED} by its agent: {agent['text']}"
+    return result_text(last) if last and (over or last["result"] != "ok") else ""
 
 
 def _other(server: Document, about: str) -> str:

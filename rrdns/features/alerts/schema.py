@@ -7,6 +7,7 @@ from rrdns.config import hostnames, scalars, urls
 from rrdns.config.document import Tree
 from rrdns.config.fields import FilePath, Texts, listed
 from rrdns.config.schema_reader import BeforeValidator, Model, PlainValidator
+from rrdns.features.alerts.model import REPEAT_SECONDS
 
 # The address becomes an argument of sendmail, so it must not look like an option or a pipe.
 _MAILBOX = re.compile(r"[A-Za-z0-9_][A-Za-z0-9._+=~-]*(@.+)?")
@@ -38,9 +39,12 @@ def _alone(value: Any) -> Any:
 
 
 class AlertsModel(Model):
-    """`alerts`: the notification channels."""
+    """`alerts`: the notification channels, and the time between reminders."""
 
     mail: Annotated[list[Annotated[str, PlainValidator(mailbox)]], BeforeValidator(listed)] = []
     command: Texts = ()
     url: Annotated[HookModel, BeforeValidator(_alone)] | None = None
     apprise_file: FilePath | None = None
+    repeat: (
+        Annotated[float, PlainValidator(scalars.duration(1, 365 * scalars.DAY_SECONDS))] | None
+    ) = REPEAT_SECONDS

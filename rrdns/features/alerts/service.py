@@ -13,7 +13,14 @@ from itertools import groupby
 from typing import Any
 
 from rrdns.features.alerts import channels
-from rrdns.features.alerts.lifecycle import Alert, Change, advance_alerts, is_worth_keeping, renamed
+from rrdns.features.alerts.lifecycle import (
+    Alert,
+    Change,
+    advance_alerts,
+    groups_to_repeat,
+    is_worth_keeping,
+    renamed,
+)
 from rrdns.features.alerts.messages import Conditions
 from rrdns.features.alerts.model import AlertSettings, Key
 from rrdns.features.alerts.queue import AlertQueue
@@ -189,7 +196,13 @@ class Alerts(Component):
         has_returned = now - self._returned_at < _RETURN_SECONDS
         # With thousands of addresses, an evaluation takes several milliseconds.
         change, messages = await asyncio.to_thread(
-            _judge, conditions, view, before, passed_seconds, has_returned=has_returned
+            _judge,
+            conditions,
+            view,
+            before,
+            passed_seconds,
+            self._settings.repeat_seconds,
+            has_returned=has_returned,
         )
         self._alerts = change.alerts
         if view.cluster is not None:
@@ -218,6 +231,7 @@ def _judge(
     view: View,
     before: Mapping[Key, Alert],
     passed_seconds: float,
+    repeat_seconds: float | None,
     *,
     has_returned: bool,
 ) -> tuple[Change, list[Message]]:
@@ -227,7 +241,7 @@ def _judge(
     notifications in its place.
     """
     before = renamed(before, view.name)
-    found = conditions.evaluate(view, before)
+    results = conditions.evaluate(view, before)
     sharing = Sharing(view, conditions.is_shared)
 
     def after_seconds(key: Key) -> float:
@@ -238,7 +252,7 @@ def _judge(
 
     before = sharing.with_those_of_others(before, has_returned=has_returned)
     change = advance_alerts(
-        before, found.values, found.unsure, after_seconds, passed_seconds, view.unix_now
+        before, results.values, results.unsure, after_seconds, passed_seconds, view.unix_now
     )
     messages = []
     group = f"{view.unix_now:.3f}"
@@ -246,16 +260,22 @@ def _judge(
         messages.append(conditions.message(view, begun, group))
     # Mark the new alerts as sent. An alert that another cluster member sends gets the empty string
     # as its notification group.
-    told = {
-        each.key: replace(each, told=group if sharing.is_ours(each.key) else "", sent_as=view.name)
-        for each in change.begun
-    }
-    for group, alerts in groupby(sorted(ours(change.ended), key=_group), key=_group):
+    alerts = dict(change.alerts)
+    for each in change.begun:
+        own_group = group if sharing.is_ours(each.key) else ""
+        alerts[each.key] = replace(each, told=own_group, sent_as=view.name, sent_at=view.unix_now)
+    for group, ended in groupby(sorted(ours(change.ended), key=_group), key=_group):
         # Receivers close an incident when its group is resolved, so include the group's alerts that
         # are still firing.
         firing = ours(each for each in change.alerts.values() if each.told == group)
-        messages.append(conditions.message(view, firing, group, resolved=list(alerts)))
-    return change._replace(alerts={**change.alerts, **told}), messages
+        messages.append(conditions.message(view, firing, group, resolved=list(ended)))
+    holding = [alerts[key] for key in results.values]
+    for group in sorted(groups_to_repeat(holding, repeat_seconds, view.unix_now)):
+        firing = [each for each in alerts.values() if each.told == group]
+        alerts |= {each.key: replace(each, sent_at=view.unix_now) for each in firing}
+        if repeated := ours(firing):
+            messages.append({**conditions.message(view, repeated, group), "reminder": True})
+    return change._replace(alerts=alerts), messages
 
 
 def _group(alert: Alert) -> str:

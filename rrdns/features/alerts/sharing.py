@@ -97,7 +97,7 @@ class Sharing:
             return alerts
         sent_by_peers, group = self._cluster.told, f"{self._unix_now:.3f}"
         return {
-            key: replace(each, told=group)
+            key: replace(each, told=group, sent_at=self._unix_now)
             if each.told is None
             and self._is_shared(key[0])
             and common_name(key) in sent_by_peers

@@ -37,6 +37,7 @@ class AlertFile:
                 "away_seconds": each.away_seconds,
                 "told": each.told,
                 "told_as": each.sent_as,
+                "sent_at": each.sent_at,
             }
             for (rule, labels), each in kept.alerts.items()
         ]
@@ -67,4 +68,5 @@ def _restored(entry: Mapping[str, Any]) -> Alert:
         # Files from older releases have no `sent_as`: take the server's name from the label
         # `instance`.
         sent_as=str(entry.get("told_as", dict(labels).get("instance", ""))),
+        sent_at=float(entry.get("sent_at", entry["began"])),
     )

@@ -4,6 +4,7 @@ import asyncio
 import json
 import ssl
 import sys
+from base64 import b64decode
 from pathlib import Path
 from typing import Any
 
@@ -16,6 +17,7 @@ from support.machines.ports import free_port
 
 from rrdns.features.alerts import channels as alerthooks
 from rrdns.features.alerts.channels import (
+    DELIVERED_RECIPIENTS,
     PENDING_RECIPIENTS,
     Apprise,
     Command,
@@ -89,26 +91,35 @@ async def test_a_program_need_not_read_and_may_leave_a_child_behind() -> None:
 
 
 @pytest.mark.parametrize(
-    ("command", "why"),
+    ("command", "why", "detail"),
     [
-        (["/nowhere/tell"], "cannot run /nowhere/tell: No such file or directory"),
+        (["/nowhere/tell"], "cannot run /nowhere/tell: No such file or directory", ""),
         (
-            python("sys.exit('first\\nno money')"),
-            f"{sys.executable} exited with status 1: no money",
+            python("sys.exit('one\\nno money')"),
+            f"{sys.executable} exited with status 1",
+            "no money",
         ),
-        (python("sys.exit(3)"), f"{sys.executable} exited with status 3"),
-        (["/bin/sh", "-c", "kill -9 $$"], "/bin/sh was ended by SIGKILL"),
-        (python("time.sleep(60)"), f"{sys.executable} did not finish within 0.5 s"),
-        (["/bin/sh", "-c", "echo wait >&2; sleep 60"], "/bin/sh did not finish within 0.5 s: wait"),
+        (
+            ["/bin/sh", "-c", "echo not found: $0 >&2; exit 3", "https://chat.example/t0ken"],
+            "/bin/sh exited with status 3",
+            "not found: https://***/***",
+        ),
+        (["/bin/sh", "-c", "kill -9 $$"], "/bin/sh was ended by SIGKILL", ""),
+        (python("time.sleep(60)"), f"{sys.executable} did not finish within 0.5 s", ""),
+        (
+            ["/bin/sh", "-c", "echo wait >&2; sleep 60"],
+            "/bin/sh did not finish within 0.5 s",
+            "wait",
+        ),
     ],
 )
 async def test_a_program_that_fails(
-    command: list[str], why: str, monkeypatch: pytest.MonkeyPatch
+    command: list[str], why: str, detail: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(alerthooks, "_SECONDS", 0.5 if "60" in command[-1] else 30.0)
     with pytest.raises(HookError) as error:
         await Command(command).send(MESSAGE)
-    assert str(error.value) == why
+    assert (str(error.value), error.value.detail) == (why, detail)
 
 
 async def _page(handler: Any) -> tuple[web.AppRunner, str]:
@@ -125,7 +136,9 @@ async def test_a_webhook_gets_the_message_with_our_headers(tmp_path: Path) -> No
 
     async def take(request: web.Request) -> web.Response:
         asked.append((request.headers["Authorization"], await request.json()))
-        status, text = ((200, "ok"), (302, "<html>"), (400, "no_text\x1b[2J\n"))[len(asked) - 1]
+        status, text = ((200, "ok"), (302, "<html>"), (400, "no_text\x1b[2J secret\n"))[
+            len(asked) - 1
+        ]
         return web.Response(status=status, text=text, headers={"Location": "/else"})
 
     (tmp_path / "hook.headers").write_text("Authorization: Bearer secret\n")
@@ -134,10 +147,11 @@ async def test_a_webhook_gets_the_message_with_our_headers(tmp_path: Path) -> No
         page = Page(url, str(tmp_path / "hook.headers"))
         await page.send(MESSAGE)
         moved = "it answered 302 Found: configure the URL that it redirects to"
-        for why in (moved, "it answered 400 Bad Request: no_text [2J"):
+        for why in (moved, "it answered 400 Bad Request"):
             with pytest.raises(HookError) as error:
                 await page.send(MESSAGE)
             assert str(error.value) == why
+        assert error.value.detail == "no_text [2J ***"
         assert asked == [("Bearer secret", {**MESSAGE, **chat(MESSAGE)})] * 3
         with pytest.raises(
             HookError,
@@ -207,7 +221,7 @@ async def test_a_status_line_cannot_control_a_terminal() -> None:
 
     runner, url = await _page(reply)
     try:
-        with pytest.raises(HookError, match=r"^it answered 500 oops 2J$"):
+        with pytest.raises(HookError, match=r"^it answered 500 Internal Server Error$"):
             await Page(url, None).send(MESSAGE)
     finally:
         await runner.cleanup()
@@ -232,11 +246,80 @@ async def test_the_url_of_a_webhook_is_read_from_its_file_each_time(tmp_path: Pa
         assert "s3cret" not in str(error.value)
     runner, url = await _page(take)
     try:
-        file.write_text(f"# the chat\n{url}?token=s3cret\r\n")
+        file.write_text(f"# the chat\n{url}?token=s3cret #ops\r\n")
         await hook.send(MESSAGE)
     finally:
         await runner.cleanup()
     assert queries == ["token=s3cret"]
+
+
+async def test_a_webhooks_password_may_have_any_character() -> None:
+    async def refuse(request):
+        header = request.headers["Authorization"]
+        logins.append(b64decode(header.split()[1]).decode())
+        return web.Response(status=401, text=f"{header} is wrong")
+
+    logins = []
+    runner, url = await _page(refuse)
+    try:
+        with pytest.raises(HookError, match=r"^it answered 401 Unauthorized$") as error:
+            await Page(url.replace("//", "//me:1€%2F@"), None).send(MESSAGE)
+    finally:
+        await runner.cleanup()
+    assert (logins, error.value.detail) == (["me:1€/"], "*** ***= is wrong")
+
+
+async def test_apprise_does_not_take_a_redirect_for_success(tmp_path: Path) -> None:
+    async def log_in_first(request):
+        return web.Response(status=200 if request.query else 302, headers={"Location": "/hook?a=b"})
+
+    runner, url = await _page(log_in_first)
+    (tmp_path / "urls").write_text(url.replace("http", "json"))
+    try:
+        with pytest.raises(HookError, match="line 1: JSON: it answered 302: configure the URL"):
+            await Apprise(str(tmp_path / "urls")).send(MESSAGE)
+    finally:
+        await runner.cleanup()
+
+
+async def test_apprise_quotes_no_part_of_a_misread_password(tmp_path: Path) -> None:
+    port, file = free_port(), tmp_path / "urls"
+    file.write_text(f"mailto://127.0.0.1:{port}/s3cret@@rest?from=a@example.org&to=b@example.org")
+    with pytest.raises(UnavailableError, match=r"line 1: E-Mail: Connection refused$") as error:
+        await Apprise(str(file)).send(MESSAGE)
+    assert "s3cret" not in error.value.detail
+
+
+@pytest.mark.parametrize(
+    ("recipients", "code", "retried"),
+    [("to=ops@a.test,bad@a.test", 550, []), ("to=bad@a.test,ops@a.test", 450, ["bad@a.test"]),
+     ("to=ops@a.test&cc=bad@a.test", 550, [])],
+)  # fmt: skip
+async def test_apprise_sends_each_recipient_one_copy(tmp_path, recipients, code, retried) -> None:
+    received, refusals = [], [f"{code} no"]
+
+    class Relay:
+        async def handle_RCPT(self, server, session, envelope, address, options):  # noqa: N802
+            if address.startswith("bad") and refusals:
+                return refusals.pop()
+            received.append(address)
+            envelope.rcpt_tos.append(address)
+            return "250 ok"
+
+    relay = Controller(Relay(), "127.0.0.1", free_port(), server_hostname="relay", ready_timeout=60)
+    file = tmp_path / "urls"
+    file.write_text(f"mailto://127.0.0.1:{relay.port}?from=rrdns@example.org&{recipients}")
+    relay.start()
+    try:
+        with pytest.raises(PartialDeliveryError, match=rf"refused a recipient \({code}\)") as error:
+            await Apprise(str(file)).send(MESSAGE)
+        assert "bad@a.test" in error.value.detail
+        assert len(error.value.deferred) == len(retried)
+        if retried:
+            await Apprise(str(file)).send({**MESSAGE, DELIVERED_RECIPIENTS: error.value.delivered})
+    finally:
+        relay.stop()
+    assert received == ["ops@a.test", *retried]
 
 
 async def test_apprise_retries_only_the_urls_that_failed(tmp_path: Path) -> None:
@@ -292,11 +375,13 @@ async def test_apprise_sends_through_a_relay_with_a_login(
     relay.start()
     try:
         file.write_text(f"{url}s3cret\n{url}wr0ng\n")
-        with pytest.raises(PartialDeliveryError, match="line 2: E-Mail") as error:
+        with pytest.raises(
+            PartialDeliveryError, match=r"line 2: .* refused the login \(535\)$"
+        ) as error:
             await Apprise(str(file)).send(MESSAGE)
     finally:
         relay.stop()
-    assert "wr0ng" not in str(error.value)
+    assert "5.7.8" in error.value.detail
     assert mails == [["ops@example.net"]]
 
 
@@ -448,10 +533,9 @@ async def test_without_a_mail_server_the_program_is_tried(
     sendmail.write_text("#!/bin/sh\necho no rights >&2\nexit 1\n")
     # Set the setgid bit again: the kernel cleared it when an ordinary user wrote the file.
     sendmail.chmod(0o2755)
-    with pytest.raises(
-        HookError, match=r"no mail server answers.*sendmail exited with status 1: no rights"
-    ):
+    with pytest.raises(HookError, match=r"no mail server answers.* exited with status 1$") as error:
         await Mail(["root"]).send(MESSAGE)
+    assert error.value.detail == "no rights"
     monkeypatch.setattr(alerthooks, "_PLACES", "")
     monkeypatch.setenv("PATH", "/nowhere")
     with pytest.raises(HookError, match="no mail server answers at port 25"):

@@ -22,7 +22,14 @@ def read(alerts: str) -> tuple[AlertSettings, list[str]]:
 
 
 def test_without_a_channel_there_is_nothing_to_do() -> None:
-    assert read("") == (AlertSettings(), [])
+    assert read("") == read("repeat: 1h") == (AlertSettings(), [])
+
+
+@pytest.mark.parametrize(
+    ("key", "seconds"), [("", 86_400), (", repeat: 2h", 7200), (", repeat: null", None)]
+)
+def test_the_time_between_reminders(key: str, seconds: float | None) -> None:
+    assert read(f"command: tell{key}")[0].repeat_seconds == seconds
 
 
 def test_one_value_is_enough() -> None:

@@ -3,10 +3,13 @@
 from collections.abc import Collection, Mapping
 from dataclasses import replace
 
+import pytest
+
 from rrdns.features.alerts.lifecycle import (
     CALM_SECONDS,
     Alert,
     advance_alerts,
+    groups_to_repeat,
     is_worth_keeping,
     renamed,
 )
@@ -159,3 +162,13 @@ def test_alerts_move_to_a_new_name_of_the_server() -> None:
     old, new = (("Rule", frozenset({("instance", name), ("node", "a")})) for name in ("old", "new"))
     alerts = {old: Alert(old, 1.0, 5.0, told="1", sent_as="old")}
     assert renamed(alerts, "new") == {new: Alert(new, 1.0, 5.0, told="1", sent_as="old")}
+
+
+@pytest.mark.parametrize(
+    ("repeat_seconds", "now", "groups"),
+    [(60, 1059, set()), (60, 1060, {"sent"}), (60, 900, {"sent"}), (None, 9000, set())],
+)
+def test_only_a_sent_alert_is_repeated(repeat_seconds, now, groups) -> None:
+    pending = Alert(("Down", frozenset()), 1.0, 0.0)
+    sent = Alert(("Down", frozenset()), 1.0, 0.0, told="sent", sent_at=1000)
+    assert groups_to_repeat([pending, sent], repeat_seconds, now) == groups

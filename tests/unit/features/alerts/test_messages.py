@@ -11,7 +11,7 @@ from rrdns.features.alerts.messages import Conditions, chat, mail, shortened
 from rrdns.features.alerts.model import Key
 from rrdns.features.peers.model import PeerState, PeerStatus
 from rrdns.model.settings import Endpoint
-from rrdns.model.targets import Verdict
+from rrdns.model.targets import Override, Verdict
 
 
 def down(conditions: Conditions) -> Alert:
@@ -170,12 +170,13 @@ def test_chat_text_has_no_mentions() -> None:
     conditions = Conditions()
     message = conditions.message(cluster(), [down(conditions)], "1")
     message["alerts"][0]["annotations"]["reason"] = (
-        "550 <!here> & @channel, a@b.example" + 9000 * "x"
+        "550 <!here> & @channel, a@b.example _@ops x@everyone" + 9000 * "x"
     )
     told = chat(message)
     assert told["text"].startswith("ns1: server2/primary (192.0.2.21) takes no mail")
-    assert "550 &lt;!here&gt; &amp; @\u200bchannel, a@b.example" in told["text"]
-    assert "550 <!here> & @\u200bchannel, a@b.example" in told["content"]
+    assert "550 &lt;\u200b!here&gt; &amp; @\u200bchannel, a@b.example" in told["text"]
+    assert "550 <\u200b!here> & @\u200bchannel, a@b.example" in told["content"]
+    assert "_@\u200bops x@\u200beveryone" in told["content"]
     assert len(told["content"]) <= 2000
     assert len(told["text"]) <= 4000
 
@@ -236,3 +237,14 @@ def test_a_total_outage_lists_every_node_once() -> None:
     ]
     assert "\nFailing open: mx1.example.com, mx2.example.com\n" in text
     assert text.count("Runbook: ") == 2
+
+
+def test_an_alert_that_a_drain_has_ended_says_so() -> None:
+    conditions = Conditions()
+    overrides = {("server2", None): Override(Verdict.DOWN, UNIX_NOW, None, "new disk")}
+    view = make_view(
+        host("mx1.example.com.", member("server2", "primary", "192.0.2.21")), overrides=overrides
+    )
+    subject, text = mail(conditions.message(view, [], "1", [down(conditions)]))
+    assert ": resolved by a drain: server2/primary (192.0.2.21)" in subject
+    assert "\n  now: drained: new disk\n" in text

@@ -7,13 +7,14 @@ from support.waiting import until
 
 from rrdns.features.alerts import queue as alert_queue
 from rrdns.features.alerts.channels import (
+    DELIVERED_RECIPIENTS,
     PENDING_RECIPIENTS,
     HookError,
     PartialDeliveryError,
     RefusedError,
     UnavailableError,
 )
-from rrdns.features.alerts.queue import MAX_FAILURES_WHEN_OVERTAKEN, MAX_WAITING, AlertQueue
+from rrdns.features.alerts.queue import MAX_ATTEMPTS, MAX_FAILURES, MAX_WAITING, AlertQueue
 
 
 def notification(summary, group=None, alerts=1):
@@ -68,7 +69,11 @@ async def queue(receiver, monkeypatch):
 
 @pytest.mark.parametrize(
     ("error", "attempts"),
-    [(RefusedError("no"), 1), (HookError("no"), 1 + MAX_FAILURES_WHEN_OVERTAKEN)],
+    [
+        (RefusedError("no"), 1),
+        (HookError("no", "detail"), MAX_FAILURES),
+        (PartialDeliveryError("no", ["ops"]), MAX_FAILURES),
+    ],
 )
 async def test_a_bad_notification_is_dropped_and_reported(queue, receiver, caplog, error, attempts):
     receiver.errors["bad"] = error
@@ -84,17 +89,46 @@ async def test_a_bad_notification_is_dropped_and_reported(queue, receiver, caplo
     assert queue.state.trouble is None
 
 
-@pytest.mark.parametrize("error", [HookError("401"), UnavailableError("503")])
-async def test_nothing_is_dropped_while_the_hook_is_broken(queue, receiver, error):
-    receiver.errors = dict.fromkeys("ab", error)
-    queue.add(notification("a"))
-    queue.add(notification("b"))
-    await until(lambda: receiver.attempts.count("a") > 2 * MAX_FAILURES_WHEN_OVERTAKEN)
-    assert ("b" in receiver.attempts) == (type(error) is HookError)
-    assert (queue.state.waiting, queue.state.trouble) == (2, str(error))
-    receiver.errors = {}
-    await until(lambda: receiver.delivered == ["a", "b"])
+async def test_notifications_wait_in_order_for_an_unavailable_receiver(queue, receiver):
+    async def unavailable_at_first(message):
+        if len(receiver.attempts) > 2 * MAX_FAILURES:
+            assert (queue.state.waiting, queue.state.trouble) == (2, "503")
+            receiver.errors = {}
+            del receiver.send
+        await Receiver.send(receiver, message)
+
+    receiver.send = unavailable_at_first
+    receiver.errors = dict.fromkeys("ab", UnavailableError("503"))
+    queue.add(notification("a", "group"))
+    queue.add(notification("b", "group"))
+    await until(lambda: not queue.waiting)
+    assert (receiver.delivered, receiver.attempts.count("b")) == (["a", "b"], 1)
     assert queue.state.trouble is None
+
+
+async def test_an_unavailable_receiver_is_not_tried_for_ever(queue, receiver):
+    receiver.errors["a"] = UnavailableError("503")
+    queue.add(notification("a"))
+    await until(lambda: not queue.waiting)
+    assert len(receiver.attempts) == MAX_ATTEMPTS
+    assert queue.state.trouble == 'dropped the notification "ns1: a. Mail flows": 503'
+
+
+@pytest.mark.parametrize("error", [HookError("no"), PartialDeliveryError("no", ["ops"])])
+async def test_a_failed_notification_is_not_repeated_after_a_newer_one(queue, receiver, error):
+    receiver.errors = dict.fromkeys(("firing", "resolved"), error)
+    queue.add(notification("firing", "group"))
+    queue.add(notification("resolved", "group"))
+    await until(lambda: not queue.waiting)
+    assert receiver.attempts == ["firing"] + ["resolved"] * MAX_FAILURES
+
+
+async def test_only_a_test_shows_the_detail_of_a_failure(queue, receiver, caplog):
+    receiver.errors["bad"] = HookError("it answered 404", "no such hook")
+    assert await queue.test(notification("bad")) == "it answered 404: no such hook"
+    queue.add(notification("bad"))
+    await until(lambda: not queue.waiting)
+    assert "no such hook" not in caplog.text + queue.state.trouble
 
 
 async def test_a_new_notification_ends_the_pause(queue, receiver, monkeypatch):
@@ -123,13 +157,16 @@ async def test_a_notification_that_is_too_large_is_shortened(queue, receiver):
     assert (len(receiver.last["alerts"]), receiver.last["truncatedAlerts"]) == (3, 9)
 
 
-async def test_a_mail_is_retried_for_deferred_recipients_only(queue, receiver):
-    receiver.errors["mail"] = PartialDeliveryError("450", ["ops"])
+async def test_a_mail_is_retried_for_deferred_recipients_only(queue, receiver, monkeypatch):
+    monkeypatch.setattr(alert_queue, "FIRST_PAUSE_SECONDS", 3600)
+    receiver.errors["mail"] = PartialDeliveryError("450", ["ops"], delivered=["root"])
     queue.add(notification("mail"))
     await until(lambda: receiver.attempts)
     receiver.errors = {}
-    await until(lambda: receiver.delivered)
+    queue.add(notification("other"))
+    await until(lambda: not queue.waiting)
     assert receiver.last[PENDING_RECIPIENTS] == ["ops"]
+    assert receiver.last[DELIVERED_RECIPIENTS] == ["root"]
 
 
 def test_a_full_queue_reports_the_notification_that_it_drops(receiver, caplog):

@@ -86,3 +86,11 @@ def test_a_check_that_passed_explains_only_an_end() -> None:
         for over in (False, True)
     ]
     assert found == ["", "ok in banner 250"]
+
+
+def test_an_agents_drain_explains_an_end() -> None:
+    agent = {"last": {"result": "agent_drain", "text": "kernel update"}}
+    status = {**STATUS, "nodes": [{**STATUS["nodes"][0], "checks": {"agent": agent}}]}
+    labels = {"node": "a", "role": "primary", "address": "192.0.2.1"}
+    reason = Reasons(status, over=True).of("RrdnsNodeDown", labels)
+    assert reason == "drained by its agent: kernel update"

@@ -163,6 +163,29 @@ async def test_a_group_is_firing_until_its_last_alert_ends(told: Told) -> None:
     ]
 
 
+async def test_an_alert_that_still_fires_is_repeated_daily(told: Told, tmp_path: Path) -> None:
+    start = cluster().unix_now
+    for count, hours in enumerate((0, 24, 48), 1):
+        async with Stage(tmp_path) as stage:
+            stage.view = replace(cluster(), unix_now=start + 3600 * hours)
+            await until(lambda count=count: len(told.messages) == count)
+            stage.view = replace(cluster(), unix_now=start + 3600 * (hours + 23))
+            await stage.part._evaluate(Conditions(), 0.0)
+    assert told.said == [("firing", NODE)] * 3
+    assert len({message["groupKey"] for message in told.messages}) == 1
+    assert [": reminder: " in web.mail(each)[0] for each in told.messages] == [False, True, True]
+
+
+async def test_only_the_sender_of_a_cluster_repeats_an_alert(told: Told) -> None:
+    async with Stage(None) as stage:
+        stage.view = replace(cluster(), cluster=member("ns1", "ns1", "ns2"))
+        await until(lambda: told.messages)
+        later = stage.view.unix_now + 86_400
+        stage.view = replace(cluster(), cluster=member("ns1", "ns2", "ns1"), unix_now=later)
+        await until(lambda: {each.sent_at for each in stage.part.told.alerts} == {later})
+        assert (len(told.messages), stage.part.told.hooks[0].waiting) == (1, 0)
+
+
 async def test_without_a_channel_nothing_runs() -> None:
     async with Stage(None, AlertSettings()) as stage:
         assert stage.part.told is None

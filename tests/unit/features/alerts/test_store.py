@@ -5,7 +5,9 @@ import pytest
 from rrdns.features.alerts.lifecycle import Alert
 from rrdns.features.alerts.store import NOTHING, AlertFile, SavedAlerts
 
-ALERT = Alert(("Down", frozenset({("node", "filter1")})), 1.0, 1000.0, 30.0, 5.0, told="1030")
+ALERT = Alert(
+    ("Down", frozenset({("node", "filter1")})), 1.0, 1000.0, 30.0, 5.0, "1030", sent_at=1030.0
+)
 KEPT = SavedAlerts({ALERT.key: ALERT}, {"mail": [{"version": "4"}]})
 
 
