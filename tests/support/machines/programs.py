@@ -13,10 +13,12 @@ import pytest
 
 # program -> the Debian package that has it
 PACKAGES = {
+    "buildah": "buildah",
     "certbot": "certbot python3-certbot-dns-rfc2136",
     "chromium": "chromium",
     "cc": "gcc",
     "curl": "curl",
+    "debootstrap": "debootstrap",
     "dig": "bind9-dnsutils",
     "dnsperf": "dnsperf",
     "dnssec-verify": "bind9-utils",
