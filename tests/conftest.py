@@ -7,7 +7,9 @@ import sys
 from collections.abc import Callable, Iterator
 
 import pytest
-from hypothesis import settings
+from hypothesis import HealthCheck, settings
+from hypothesis.internal.conjecture import providers
+from hypothesis.internal.constants_ast import Constants
 from support.machines import missing_programs
 from support.machines.ports import free_port
 from support.machines.programs import require_program
@@ -18,9 +20,18 @@ from support.stages.executors import MAKERS, Maker
 gc.disable()
 
 # Hypothesis uses the same examples in every run, so a failure reproduces on every machine; `make
-# fuzz` tries others. There is no deadline, because tests run in parallel.
-settings.register_profile("seeded", derandomize=True, deadline=None, max_examples=25)
+# fuzz` tries others. Its two time limits are off, because they would test the machine's speed.
+settings.register_profile(
+    "seeded",
+    derandomize=True,
+    max_examples=25,
+    deadline=None,
+    suppress_health_check=[HealthCheck.too_slow],
+)
 settings.load_profile("seeded")
+# Hypothesis also draws the literals of every imported module of the project, so any edit of the
+# source, or another selection of tests, would change the examples. No setting turns that off.
+providers._get_local_constants = Constants
 
 # Restore the SIGINT handler: a shell's background jobs ignore SIGINT, and every program that the
 # tests start would inherit that.
