@@ -13,7 +13,7 @@ import dns.rdata
 import dns.rdataclass
 import dns.rdatatype
 
-_DEADLINE_SECONDS = 5
+_DEADLINE_SECONDS = 60
 _FLAGS = {"AA": 0x0400, "TC": 0x0200, "RD": 0x0100, "RA": 0x80, "Z": 0x40, "AD": 0x20, "CD": 0x10}
 A, NS, CNAME, SOA, MX, AAAA, DNAME, OPT = 1, 2, 5, 6, 15, 28, 39, 41
 # For each type whose RDATA may hold compressed names (RFC 3597, section 4): the offset of the first

@@ -1,6 +1,8 @@
 """Response rate limiting on a real server: replies to forged queries, and who is exempt."""
 
+import math
 import struct
+import time
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -37,10 +39,12 @@ def test_a_prefix_gets_so_much_a_second_and_of_the_rest_every_second_truncated(
     server: Victim,
 ) -> None:
     with udp(server.port, "127.0.21.1") as asker:
+        started = time.monotonic()
         replies = burst(asker, MX1, BURST)
+        seconds = time.monotonic() - started
     answered, slipped = whole(replies), sum(bool(reply[2] & TC) for reply in replies)
-    # The burst lasts under two seconds, so the per-second allowance is granted one to three times.
-    assert PER_SECOND <= answered <= 3 * PER_SECOND
+    # The allowance is granted once for each second of the clock that the burst touches.
+    assert PER_SECOND <= answered <= (math.ceil(seconds) + 1) * PER_SECOND
     assert answered + slipped == len(replies)
     assert abs(slipped - (BURST - answered) / 2) <= 1
     assert all(len(reply) == len(MX1) for reply in replies if reply[2] & TC)

@@ -107,7 +107,7 @@ def _look(seconds: int, directory: Path, seed: int) -> str:
     number = 0
     # Write each input to a file before running it, because a sanitizer aborts the process.
     last = os.open(directory / _LAST, os.O_RDWR | os.O_CREAT | os.O_TRUNC)
-    while time.monotonic() < end:
+    while not number or time.monotonic() < end:
         for data in mutated(found, _BATCH, seed + number):
             os.ftruncate(last, os.pwrite(last, data, 0))
             target(data)

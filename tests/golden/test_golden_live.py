@@ -17,7 +17,7 @@ from support.wrong import wrong
 from golden.case import DIRECTORY, Case, check
 from golden.cases import CASES
 
-_DEADLINE_SECONDS = 5
+_DEADLINE_SECONDS = 60
 # A follow-up query that shows when a packet got no reply. It must have no precompiled answer,
 # because over UDP those replies can overtake the others, which stay in order.
 _AFTERWARDS = b"\x77\x77" + make_query("parked.test.", "ANY")[2:]

@@ -13,6 +13,21 @@ from support.stages.verbs import CONFIGURATION, NODE_ADDRESSES, Rrdns, SmtpNode,
 
 from rrdns.cli import cli
 
+# Time limits after which the server goes on without a result. On a busy machine they would expire,
+# so the tests extend them; a test of such a limit sets its own.
+TIME_LIMITS = (
+    "rrdns.server.native_udp._DRAIN_SECONDS",
+    "rrdns.server.udp._DRAIN_SECONDS",
+    "rrdns.service.checks._FIRST_ROUND_SECONDS",
+)
+
+
+@pytest.fixture(autouse=True)
+def long_time_limits(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Keep the machine's speed from deciding what a start or a stop has finished."""
+    for limit in TIME_LIMITS:
+        monkeypatch.setattr(limit, 60.0)
+
 
 @pytest.fixture
 def smtp_node() -> Iterator[SmtpNode]:

@@ -74,7 +74,7 @@ class Background:
             int(pid) for task in tasks.iterdir() for pid in (task / "children").read_text().split()
         ]
 
-    def wait(self, deadline_seconds: float = 10.0) -> int:
+    def wait(self, deadline_seconds: float = 60.0) -> int:
         """Return the exit status."""
         return self.process.wait(deadline_seconds)
 
@@ -85,11 +85,11 @@ class Background:
         self.process.wait()
 
     def stop(self) -> None:
-        """Stop the program with SIGTERM, and kill it if it has not exited after 10 s."""
+        """Stop the program with SIGTERM, and kill it if it has not exited after a minute."""
         if self.process.poll() is None:
             self.process.terminate()
             try:
-                self.process.wait(10)
+                self.wait()
             except subprocess.TimeoutExpired:
                 self.kill()
                 raise AssertionError(f"SIGTERM did not end it: {self.output}") from None

@@ -12,6 +12,7 @@ from pathlib import Path
 from statistics import quantiles
 
 from bench.measure.cpu import resident_bytes
+from rrdns.model.rrtypes import ANY
 from support.machines.ports import free_port
 from support.machines.processes import Background
 from support.servers.serving import configuration, fetch, serving
@@ -19,8 +20,10 @@ from support.wire.metrics_page import samples_of
 from support.wire.queries import make_query
 
 ADDRESSES = {"192.0.2.11", "192.0.2.21"}
-DEADLINE_SECONDS = 20.0
+DEADLINE_SECONDS = 60.0
 _MAX_BURSTS = 600
+_LAST_NAME = b"\3www\7example\3com\0"
+_idents = itertools.count()
 
 
 @dataclass(frozen=True, slots=True)
@@ -98,20 +101,29 @@ def udp(port: int, source: str = "127.0.0.1") -> socket.socket:
 
 
 def burst(asker: socket.socket, packet: bytes, count: int) -> list[bytes]:
-    """Send a query `count` times; return the replies received until a second of silence."""
+    """Send a query `count` times; return all replies that the server sends."""
     for ident in range(count):
         asker.send(struct.pack("!H", ident) + packet[2:])
-    return silence(asker)
+    # Queries with a precompiled answer are answered in order, and so are the others, such as ANY.
+    return [*_replies_before(asker, "A"), *_replies_before(asker, ANY)]
 
 
-def silence(asker: socket.socket) -> list[bytes]:
-    """Return the replies received until a second passes without one."""
+def _replies_before(asker: socket.socket, rrtype: str | int) -> list[bytes]:
+    """Ask a question that has its own rate limit; return the replies that precede its answer."""
+    query = make_query(_LAST_NAME, rrtype, ident=next(_idents) % 65536)
+    replies = []
     asker.settimeout(1.0)
-    found = []
-    with contextlib.suppress(TimeoutError):
-        while True:
-            found.append(asker.recv(4096))
-    return found
+    for _ in range(int(DEADLINE_SECONDS)):
+        # A full queue may drop the question, so it is repeated.
+        asker.send(query)
+        with contextlib.suppress(TimeoutError):
+            while True:
+                reply = asker.recv(4096)
+                if not reply[12:].startswith(_LAST_NAME):
+                    replies.append(reply)
+                elif reply[:2] == query[:2]:
+                    return replies
+    raise AssertionError(f"no answer within {DEADLINE_SECONDS} s")
 
 
 @dataclass

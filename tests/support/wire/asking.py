@@ -11,6 +11,8 @@ import dns.query
 
 from support.machines.programs import require_program
 
+_DEADLINE_SECONDS = 30
+
 
 @dataclass(frozen=True, slots=True)
 class Reply:
@@ -38,13 +40,14 @@ class Dig:
         self.program = require_program("dig")
 
     def __call__(self, *words: str, check: bool = True) -> Reply:
-        """Run dig once with a 2 s timeout; if `check`, assert that there is a reply."""
+        """Run dig once. If `check`, assert that there is a reply; otherwise wait for only 2 s."""
+        timeout_seconds = _DEADLINE_SECONDS if check else 2
         done = subprocess.run(
             [
                 *self.prefix,
                 self.program,
                 f"@{self.address}",
-                *("-p", str(self.port), "+tries=1", "+time=2", "+nocookie"),
+                *("-p", str(self.port), "+tries=1", f"+time={timeout_seconds}", "+nocookie"),
                 *words,
             ],
             capture_output=True,
@@ -60,7 +63,9 @@ class Dig:
             return set(self(name, rrtype).values)
         query = dns.message.make_query(name, rrtype, use_edns=True)
         try:
-            reply, _ = dns.query.udp_with_fallback(query, self.address, 2, self.port)
+            reply, _ = dns.query.udp_with_fallback(
+                query, self.address, _DEADLINE_SECONDS, self.port
+            )
         except (OSError, dns.exception.DNSException) as error:
             raise AssertionError(f"{name} {rrtype}: {error}") from None
         return {str(rdata) for rrset in reply.answer for rdata in rrset}

@@ -70,11 +70,13 @@ def test_answers_while_the_interpreter_is_held(make_native_loop: MakeLoop) -> No
 def test_unanswered_misses_do_not_delay_hits(make_native_loop: MakeLoop) -> None:
     loop, port = make_native_loop()
     loop.loop.start()  # start only the UDP loop, so that nothing answers its queued queries
-    count = 2 * loop.loop._core.waiting + 600
+    rounds, burst = 100, 6
+    count = rounds * burst
     with client(port) as flood, client(port) as asker:
-        for _ in range(count):
-            flood.send(MISS)
-        for _ in range(100):
+        # The loop reads in order, so each answer shows that the socket's buffer is empty again.
+        for _ in range(rounds):
+            for _ in range(burst):
+                flood.send(MISS)
             asker.send(make_query(MX1))
             assert rcode(asker.recv(4096)) == NOERROR
         wait_until(

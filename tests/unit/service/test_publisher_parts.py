@@ -36,6 +36,8 @@ async def test_a_dead_node_is_removed_even_if_an_input_fails(
     for address in BOTH:
         await stage.peers.add(address)
     stage.write(*BOTH)
+    # The node fails again and again, and flap damping would delay each return.
+    stage.path.write_text(stage.path.read_text().replace("rise: 1,", "rise: 1, damping: false,"))
     async with stage.running() as service:
         publisher = service.publisher
 

@@ -164,7 +164,8 @@ async def test_an_agent_drains_its_node_until_it_says_ready(tmp_path, check):
             await until_answered(stage, ADDRESSES)
 
 
-async def test_a_command_removes_its_node_and_a_hung_one_holds_nothing_up(tmp_path):
+async def test_a_command_removes_its_node_and_a_hung_one_holds_nothing_up(tmp_path, monkeypatch):
+    monkeypatch.setattr("rrdns.service.checks._FIRST_ROUND_SECONDS", 0.5)
     plugin = tmp_path / "plugin.py"
     plugin.write_text(
         "import sys, time\n"
