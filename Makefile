@@ -12,10 +12,12 @@ STAMP := .venv/.installed
 LOCKED := install --quiet --disable-pip-version-check --only-binary=:all: --require-hashes
 BUILT := --quiet --disable-pip-version-check --no-build-isolation --no-deps --no-index
 
-# `make test ARGS=tests/e2e` runs only those tests, without the coverage requirement.
+# `make test ARGS=tests/e2e` runs only those tests, slow ones too, without the coverage requirement.
 ARGS ?=
 # The number of parallel tests. It exceeds the number of cores, because many tests wait for servers.
 JOBS ?= $(shell expr 3 \* $$(nproc))
+# Measuring coverage slows the tests down, so only `make test-all` does it by default.
+COVERAGE ?= $(if $(filter test-all,$(MAKECMDGOALS)),1)
 BENCH_ARGS ?=
 # `make lock UPGRADE=1` raises all versions.
 UPGRADE ?=
@@ -40,7 +42,7 @@ SHARE = $(DESTDIR)$(LOCAL)/share
 NATIVE := $(wildcard $(foreach at,rrdns/*/_* rrdns/*/*/_* rrdns/*/native/* rrdns/*/*/native/*,$(at).pyx $(at).pxd $(at).pxi))
 
 .DEFAULT_GOAL := help
-.PHONY: help setup run test test-newest test-lowest check bench bench-failover cuts fuzz fuzz-native fmt docs lock dist wheel install deb try-deb
+.PHONY: help setup run test test-slow test-all test-newest test-lowest check bench bench-failover cuts fuzz fuzz-native fmt docs lock dist wheel install deb try-deb
 
 help: ## show this list
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "make %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -66,8 +68,13 @@ $(STAMP): $(RUNS) requirements/everything.txt
 run: $(RUNS) ## start the demo: DNS on 127.0.0.1:5300, HTTP on 127.0.0.1:9353
 	@$(BIN)/rrdns demo
 
-test: setup ## run all tests, and require complete branch coverage of the pure modules
-	@JOBS=$(JOBS) $(BIN)/python -m tools.run_tests $(ARGS)
+test: setup ## run all but the slow tests; COVERAGE=1 adds the coverage check
+	@JOBS=$(JOBS) COVERAGE=$(COVERAGE) $(BIN)/python -m tools.run_tests $(ARGS)
+
+test-slow: setup ## run only the slow tests: sanitizers, packages, the image, labs of real programs
+	@JOBS=$(JOBS) $(BIN)/python -m tools.run_tests --slow $(ARGS)
+
+test-all: test $(if $(ARGS),,test-slow) ## run all tests, and require complete branch coverage of the pure modules
 
 test-newest: setup ## run ARGS=tests/unit with the newest libraries that pyproject.toml allows
 	$(call test-with,newest,highest)
@@ -113,7 +120,6 @@ fmt: setup ## format the code and apply the linter's automatic fixes
 
 docs: setup ## regenerate the man pages and the generated parts of docs/
 	$(BIN)/python -m tools.packages
-	$(BIN)/python -m tools.transitions
 	$(BIN)/python -m tools.alerts
 	$(BIN)/python -m tools.manual
 

@@ -1,6 +1,7 @@
-"""`make test`: runs pytest, checks the coverage of the pure modules, and counts skipped tests.
+"""Runs pytest for `make test` and, with `--slow`, for `make test-slow`; counts skipped tests.
 
-Without arguments it runs all tests, JOBS at a time. Arguments are passed to one run of pytest.
+`make test` runs the tests that are not marked `slow`; if COVERAGE is set, it also checks the
+coverage of the pure modules. With arguments, it runs pytest once on them, slow tests included.
 """
 
 import os
@@ -15,8 +16,9 @@ from xml.etree import ElementTree
 from tools import packages
 
 INSTALL_COMMAND = "tools/install_test_programs"
-# Keep the collection order, which starts the slowest test files first.
-_PARALLEL = ("--dist=loadfile", "--no-loadscope-reorder", "--durations=25")
+_END_TO_END = "tests/e2e"
+# Keep the collection order, which starts the longest test files first.
+_PARALLEL = ("--dist=loadfile", "--no-loadscope-reorder", "--durations=10")
 
 
 class Result(NamedTuple):
@@ -37,19 +39,33 @@ def run_pytest(*arguments: str) -> Result:
         return Result(status, sum(skip.get("type") != "pytest.xfail" for skip in skips))
 
 
-def run_all(jobs: str) -> Result:
-    """Run all tests, and require complete branch coverage of the pure modules."""
-    pure_tests = packages.pure_tests()
-    _run_module("coverage", "erase")
-    # Only the unit tests of the pure (I/O-free) modules run with coverage, because it makes tests
-    # three times slower.
-    coverage = ("--cov=rrdns", "--cov-branch", "--cov-report=")
+def run_quick(jobs: int, *, with_coverage: bool) -> Result:
+    """Run all but the slow tests, and optionally require complete coverage of the pure modules.
+
+    Each worker imports all test files of its run, so the tests that mostly wait, and therefore
+    need many workers, get a run of their own.
+    """
     cores = len(os.sched_getaffinity(0))
-    pure = run_pytest(*_PARALLEL, f"--numprocesses={cores}", *coverage, *pure_tests)
-    ignored = [f"--ignore={path}" for path in pure_tests]
-    others = run_pytest(*_PARALLEL, f"--numprocesses={jobs}", *ignored)
-    status = pure.status or others.status or _check_coverage(pure)
-    return Result(status, pure.skipped + others.skipped)
+
+    def run(workers: int, *arguments: str) -> Result:
+        return run_pytest(*_PARALLEL, f"-n{min(workers, jobs)}", "-m", "not slow", *arguments)
+
+    pure_tests = packages.pure_tests()
+    # The pure (I/O-free) modules must be covered by their own unit tests.
+    coverage = ("--cov=rrdns", "--cov-branch", "--cov-report=") if with_coverage else ()
+    pure = run(cores, *coverage, *pure_tests)
+    others = run(2 * cores, *(f"--ignore={path}" for path in (*pure_tests, _END_TO_END)))
+    end_to_end = run(jobs, _END_TO_END)
+    status = pure.status or others.status or end_to_end.status
+    if with_coverage and not status:
+        status = _check_coverage(pure)
+    return Result(status, pure.skipped + others.skipped + end_to_end.skipped)
+
+
+def run_slow(jobs: int, arguments: Sequence[str]) -> Result:
+    """Run the slow tests: all of them in parallel, or those that the arguments select."""
+    parallel = (*_PARALLEL, f"-n{jobs}")
+    return run_pytest("-m", "slow", *(arguments or parallel))
 
 
 def summary(skipped: int, *, is_root: bool) -> str:
@@ -75,7 +91,16 @@ def _run_module(*words: str) -> int:
 
 def main(arguments: Sequence[str]) -> int:
     """Run the tests, print the summary, and return the exit status."""
-    result = run_pytest(*arguments) if arguments else run_all(os.environ.get("JOBS", "auto"))
+    # JOBS may also be `auto`, which pytest-xdist takes for the number of cores.
+    setting = os.environ.get("JOBS", "")
+    jobs = int(setting) if setting.isdigit() else len(os.sched_getaffinity(0))
+    match arguments:
+        case ["--slow", *selection]:
+            result = run_slow(jobs, selection)
+        case []:
+            result = run_quick(jobs, with_coverage=bool(os.environ.get("COVERAGE")))
+        case _:
+            result = run_pytest(*arguments)
     print(summary(result.skipped, is_root=os.geteuid() == 0))  # noqa: T201
     return result.status
 

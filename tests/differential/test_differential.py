@@ -11,6 +11,8 @@ from differential.replies import Client, said
 from differential.rules import RULES
 from differential.servers import ADDRESS, servers
 
+pytestmark = pytest.mark.slow
+
 _CONFORMANCE = Path(__file__).parents[2] / "docs" / "conformance.md"
 _SHOWN = 10
 

@@ -12,6 +12,8 @@ from support.servers.serving import configuration, rrdns, serving
 from support.waiting import wait_until
 from support.wire.asking import Dig
 
+pytestmark = pytest.mark.slow
+
 SECRET = "MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY="
 AUTHORITY = """\
 {{

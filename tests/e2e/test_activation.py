@@ -86,6 +86,7 @@ def _configuration(directory: Path, port: int, executor: str, smtp: int) -> Path
 
 
 @EXECUTORS
+@pytest.mark.slow
 def test_a_restart_under_2000_queries_a_second_loses_none(
     tmp_path: Path, port: int, executor: str, passing: Passing
 ) -> None:

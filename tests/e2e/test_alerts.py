@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import Any
 
 import aiohttp
+import pytest
 from aiohttp import web
 from support.machines.netns import namespace
 from support.machines.ports import free_port
@@ -109,6 +110,7 @@ def test_a_failed_node_and_a_blind_server_alert_once_each(tmp_path: Path) -> Non
             assert str(told(3)["Subject"]).startswith("ns1: resolved: ns1 cannot check any node")
 
 
+@pytest.mark.slow
 def test_problems_of_two_name_servers_raise_alerts(tmp_path: Path) -> None:
     """Alerts about a peer: wrong key, missed reload, local drain, blocked health checks, outage.
 

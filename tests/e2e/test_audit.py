@@ -64,6 +64,7 @@ def _audit(
     )
 
 
+@pytest.mark.slow
 def test_each_fault_is_found_and_nothing_else(internet: AuditedInternet, tmp_path: Path) -> None:
     done = _audit(internet, tmp_path, "--json", "--recheck", "8")
     assert done.returncode == 1, done.stderr

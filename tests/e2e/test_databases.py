@@ -18,6 +18,8 @@ from rrdns.features.domain_sources.fetcher import FailureReason, FetchError
 from rrdns.features.domain_sources.sql import SqlFetcher, SqlQuery
 from tools.fences import ROOT, fences
 
+pytestmark = pytest.mark.slow
+
 SECONDS = 60
 CUSTOMERS = 30
 # SQL that triggers a prompt refresh. MariaDB needs none, because it is polled every second.

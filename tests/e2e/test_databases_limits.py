@@ -14,6 +14,8 @@ from rrdns.features.domain_sources import sql_notifications as sqllisten
 from rrdns.features.domain_sources.fetcher import FailureReason, FetchError, Texts
 from rrdns.features.domain_sources.sql import SqlFetcher, SqlQuery
 
+pytestmark = pytest.mark.slow
+
 ONE = {None: b"one.test"}
 
 

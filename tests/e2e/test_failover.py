@@ -20,6 +20,8 @@ from support.smtp.farm import Farm, farm
 from support.waiting import wait_until
 from support.wire.answers_seen import AnswersSeen, watching
 
+pytestmark = pytest.mark.slow
+
 REPEATS = 10
 # For each kind of failure, the maximum median time in seconds until the address is removed from
 # DNS. It allows for a busy machine, where a check may be discarded and the next one decides.

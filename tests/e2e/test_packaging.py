@@ -35,7 +35,7 @@ from support.wire.asking import Dig
 from rrdns import __version__
 
 # A long timeout, because these tests run compilers and pip on a possibly busy machine.
-pytestmark = pytest.mark.timeout(600)
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(600)]
 
 ROOT = Path(__file__).parents[2]
 # Files that a fresh clone lacks. Extensions built in place are copied on purpose, to check that the

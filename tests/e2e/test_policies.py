@@ -114,6 +114,7 @@ def test_weighted_leads_follow_the_weights(settled: tuple[Dig, Control]) -> None
     assert {frozenset(order) for order in orders} == {frozenset(NODES.values())}
 
 
+@pytest.mark.slow
 def test_over_10000_queries_weights_are_met_within_2_percent(
     settled: tuple[Dig, Control],
 ) -> None:

@@ -10,6 +10,8 @@ from typing import Any
 import pytest
 from support.servers.databases import database
 
+pytestmark = pytest.mark.slow
+
 STATEMENTS = Path(__file__).parents[2] / "config/primaries/pdns.sql"
 # The relevant columns of PowerDNS's tables; {} stands for the auto-increment column type.
 TABLES = (

@@ -6,6 +6,7 @@ import urllib.error
 import urllib.parse
 from pathlib import Path
 
+import pytest
 import yaml
 from support.machines.ports import free_port
 from support.machines.processes import background
@@ -14,6 +15,8 @@ from support.servers.monitoring import EXPRESSIONS, PANELS
 from support.servers.serving import fetch, nodes_at, rrdns, serving
 from support.waiting import wait_until
 from support.wire.asking import Dig
+
+pytestmark = pytest.mark.slow
 
 # The expected dashboard values for each server, with one of the two nodes down.
 STATS = {

@@ -9,6 +9,8 @@ from support.servers.resolvers import BIND, UNBOUND, Resolver, resolver
 from support.servers.small_internet import NODES, SmallInternet, behind, small_internet
 from support.waiting import wait_until
 
+pytestmark = pytest.mark.slow
+
 NAMES = {"mx1.example.com": "primary", "mx2.corp.test": "secondary"}
 # Each resolver query comes from a new port, over IPv4 or IPv6, so it may reach any server loop.
 # Each loop has its own round-robin position.

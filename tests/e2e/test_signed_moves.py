@@ -14,6 +14,8 @@ from support.servers.serving import rrdns, serving
 from support.waiting import wait_until
 from support.wire.asking import Dig
 
+pytestmark = pytest.mark.slow
+
 ZONE = "moved.test"
 CONFIGURATION = """\
 server: {{listen: ["127.0.0.1:{port}"], http: null, control: control.sock, state_directory: null}}

@@ -20,6 +20,8 @@ from support.worlds.signing import make_key
 from rrdns.features.dnssec.key_directory import KeyDirectory
 from rrdns.model.names import from_text
 
+pytestmark = pytest.mark.slow
+
 SERVER, OTHER = "198.18.1.1", "198.18.1.2"
 # The zones are not under "test.", because resolvers answer for that TLD themselves.
 CONFIGURATION = f"""\

@@ -3,12 +3,15 @@
 from collections.abc import Callable
 from pathlib import Path
 
+import pytest
 from support.machines.ports import free_port
 from support.machines.processes import background
 from support.machines.programs import require_program
 from support.servers.serving import rrdns, serving
 from support.waiting import wait_until
 from support.wire.asking import Dig
+
+pytestmark = pytest.mark.slow
 
 # rrdns also serves the parent of the zone whose key is rolled over, so the DS changes at the right
 # moment.

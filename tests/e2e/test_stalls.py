@@ -13,11 +13,14 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 from urllib.error import HTTPError
 
+import pytest
 from support.machines.ports import free_port
 from support.machines.processes import Background, background
 from support.servers.serving import configuration, fetch, serving
 from support.waiting import wait_until
 from support.wire.asking import Dig
+
+pytestmark = pytest.mark.slow
 
 HALF = 200
 STALL_SECONDS = 9.0

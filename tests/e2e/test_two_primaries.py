@@ -26,6 +26,8 @@ from rrdns.features.dnssec.key_directory import KeyDirectory
 from rrdns.features.dnssec.keys import Timing
 from rrdns.model.names import from_text
 
+pytestmark = pytest.mark.slow
+
 # Each server has its own address, by which the others identify it.
 OURS = ("127.0.0.51", "127.0.0.52")
 NODES = {"server1": "127.0.0.11", "server2": "127.0.0.12"}

@@ -15,7 +15,7 @@ from support.servers.serving import start_node
 from support.waiting import wait_until
 from support.wire.asking import Dig
 
-pytestmark = pytest.mark.timeout(600)
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(600)]
 
 ROOT = Path(__file__).parents[2]
 PYTHON = f"python{sys.version_info.major}.{sys.version_info.minor}"

@@ -1,6 +1,10 @@
 """A few seconds of `make fuzz-native`, the same inputs every time as far as the time allows."""
 
+import pytest
+
 from fuzz.native import build, run
+
+pytestmark = pytest.mark.slow
 
 
 def test_sanitizers_find_nothing() -> None:

@@ -1,5 +1,6 @@
 """The Makefile: the dependencies of its targets, and its help, which lists all of them."""
 
+import os
 import re
 import subprocess
 from collections.abc import Callable
@@ -10,7 +11,11 @@ ROOT = Path(__file__).parents[2]
 
 def make(require_program: Callable[[str], str], *words: str) -> str:
     command = [require_program("make"), "--directory", str(ROOT), *words]
-    done = subprocess.run(command, capture_output=True, text=True, timeout=60, check=False)
+    # The make that runs this test passes its own variables on in the environment.
+    environment = {"PATH": os.environ["PATH"]}
+    done = subprocess.run(
+        command, env=environment, capture_output=True, text=True, timeout=60, check=False
+    )
     return done.stdout
 
 
@@ -26,6 +31,15 @@ def test_a_changed_extension_source_is_rebuilt(
     ]
     locks = {"requirements/run.txt", "requirements/build.txt"}
     assert {"pyproject.toml", "setup.py", *locks, *map(str, sources)} == set(needed.split())
+
+
+def test_ci_runs_the_quick_and_the_slow_tests_once(require_program: Callable[[str], str]) -> None:
+    calls = re.findall(r"^make (.*)$", (ROOT / ".ci/run").read_text(), re.MULTILINE)
+    commands = "".join(
+        make(require_program, "--dry-run", "--old-file=setup", *call.split()) for call in calls
+    )
+    assert re.findall(r"tools\.run_tests *(\S*)", commands) == ["", "--slow"]
+    assert " COVERAGE=1 " in commands
 
 
 def test_help_lists_every_target(require_program: Callable[[str], str]) -> None:

@@ -117,11 +117,9 @@ def test_make_test_ends_with_the_number_of_skips_and_the_install_command(
 
 
 def test_the_skips_of_all_runs_are_added_up(monkeypatch: pytest.MonkeyPatch) -> None:
-    results = iter([run_tests.Result(1, 3), run_tests.Result(0, 4)])
+    results = iter([run_tests.Result(1, 3), run_tests.Result(0, 4), run_tests.Result(0, 5)])
     monkeypatch.setattr(run_tests, "run_pytest", lambda *_: next(results))
-    # `coverage erase` would delete the data of the run that this test is part of.
-    monkeypatch.setattr(run_tests, "_run_module", lambda *_: 0)
-    assert run_tests.run_all("2") == run_tests.Result(status=1, skipped=7)
+    assert run_tests.run_quick(2, with_coverage=False) == run_tests.Result(status=1, skipped=12)
 
 
 def test_ci_uses_the_same_install_command() -> None:

@@ -51,8 +51,8 @@ def promtool(tool: str, *arguments: str | Path) -> tuple[int, str]:
     [
         ("check", "rules", "rules.yml"),
         ("check", "config", "prometheus.yml"),
-        ("test", "rules", "rules_test.yml"),
-        ("test", "rules", "rules_day_test.yml"),
+        pytest.param(("test", "rules", "rules_test.yml"), marks=pytest.mark.slow),
+        pytest.param(("test", "rules", "rules_day_test.yml"), marks=pytest.mark.slow),
     ],
     ids=" ".join,
 )
