@@ -15,9 +15,9 @@ from bench.measure.cores import leave_the_servers_core, load_cpu, server_cpu
 from bench.measure.ending import end_in_order
 from bench.measure.isolation import ScenarioError, isolated
 from bench.measure.machine import revision
-from bench.measure.options import Options
+from bench.measure.options import Options, add_baseline
 from bench.report.results import Report, load, save, unexplained, write_results
-from bench.scenarios import EXTRA, SCENARIOS
+from bench.scenarios import SCENARIOS
 from bench.servers import SERVERS
 from bench.servers.rrdns import native_is_built
 
@@ -32,7 +32,7 @@ def main(arguments: list[str] | None = None) -> int:
     results, saved = given.results, SAVED
     if results is not None:
         saved = results / SAVED.name
-    elif given.render or given.resume or not (given.scenario or given.quick):
+    elif given.render or given.resume or not (given.scenario or given.quick or given.baseline):
         results = HERE
     if (given.render or given.resume) and not saved.exists():
         parser.error(f"there are no saved results in {saved}")
@@ -72,14 +72,15 @@ def _measure(given: argparse.Namespace, dnsperf: str, cc: str, saved: Path | Non
             executor=given.executor,
             quick=given.quick,
             only=frozenset(given.only or ()),
+            baseline=given.baseline,
         )
         if given.resume and saved is not None:
-            report = _resumed(saved)
+            report = _resumed(saved, given.scenario or [])
             options = replace(
                 options, rounds=report.rounds, seconds=report.seconds, quick=report.quick
             )
         else:
-            report = _begun(options, given.scenario or [n for n in SCENARIOS if n not in EXTRA])
+            report = _begun(options, given.scenario or list(SCENARIOS))
         _run(report, options, given.timeout, saved)
     return report
 
@@ -93,8 +94,9 @@ def _begun(options: Options, scenarios: list[str]) -> Report:
     return report
 
 
-def _resumed(saved: Path) -> Report:
+def _resumed(saved: Path, again: list[str]) -> Report:
     report = load(saved)
+    report.unfinished.update(dict.fromkeys(again, "the run was interrupted"))
     if report.unfinished:
         names = ", ".join(f"`{name}`" for name in report.unfinished)
         report.remarks.append(f"The run was resumed at commit {revision()} for {names}.")
@@ -119,8 +121,8 @@ def _run(report: Report, options: Options, timeout_seconds: float, saved: Path |
             print(f"\n{name} failed: {error}", file=sys.stderr)
         else:
             del report.unfinished[name]
-            report.sections.extend(sections)
             for section in sections:
+                report.record(section)
                 print(f"\n{section.title}:\n\n" + "\n".join(section.lines))
         if saved is not None:
             save(report, saved)
@@ -131,7 +133,7 @@ def _parser() -> argparse.ArgumentParser:
     parser = argparse.ArgumentParser(prog="python -m bench", description=__doc__)
     add = parser.add_argument
     add("--rounds", type=int, default=9, help="rounds of load per server")
-    add("--seconds", type=float, default=0.6, help="duration of each round")
+    add("--seconds", type=float, default=0.5, help="duration of each round")
     add("--clients", type=int, default=10, help="number of client sockets")
     add("--outstanding", type=int, default=100, help="maximum of dnsperf's queries in flight")
     add("--rate", type=int, default=20_000, help="queries/s of the loads that have a fixed rate")
@@ -153,9 +155,10 @@ def _parser() -> argparse.ArgumentParser:
         "--scenario",
         nargs="*",
         choices=list(SCENARIOS),
-        help=f"the scenarios to run; default: all except {', '.join(sorted(EXTRA))}",
+        help="the scenarios to run; default: all. With --resume: those to run again",
     )
-    add("--timeout", type=float, default=900.0, help="seconds after which a scenario is aborted")
+    add_baseline(parser)
+    add("--timeout", type=float, default=480.0, help="seconds after which a scenario is aborted")
     add(
         "--results",
         type=Path,

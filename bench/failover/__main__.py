@@ -5,51 +5,32 @@ import sys
 import tempfile
 from pathlib import Path
 
-from bench.failover import together
-from bench.failover.contestants import CONTESTANTS
-from bench.failover.events import Kind
-from bench.failover.run import Trial, compare, lacking
+from bench.failover.contestants import contestants
+from bench.failover.run import Trial, lacking, measure
+from bench.failover.tables import section
 from bench.measure.building import build, compiler
 from bench.measure.ending import end_in_order
 from bench.measure.machine import machine
+from bench.measure.options import add_baseline
 
 
 def main() -> int:
     """Print the failover tables; return 1 if a required program or privilege is missing."""
     parser = argparse.ArgumentParser(prog="python -m bench.failover", description=__doc__)
     default = Trial()
-    parser.add_argument(
-        "--patience",
-        type=float,
-        default=default.patience,
-        help="seconds to wait for a changed answer",
-    )
-    parser.add_argument(
-        "--seconds",
-        type=float,
-        default=default.seconds,
-        help="start no new trial after this many seconds",
-    )
-    parser.add_argument(
-        "--repeats", type=int, default=default.repeats, help="maximum trials per kind of failure"
-    )
-    parser.add_argument(
-        "--settle", type=float, default=default.settle, help="seconds before the first failure"
-    )
-    parser.add_argument(
+    add = parser.add_argument
+    add("--patience", type=float, default=default.patience, help="seconds to wait for a change")
+    add("--repeats", type=int, default=default.repeats, help="nodes per kind of failure")
+    add("--settle", type=float, default=default.settle, help="seconds before the first failure")
+    add(
         "--only",
         nargs="*",
         default=default.only,
-        choices=[one.name for one in CONTESTANTS],
-        help="measure only these servers, and skip the cluster comparison",
+        choices=[one.name for one in contestants(baseline="")],
+        help="measure only these servers",
     )
-    parser.add_argument(
-        "--kinds",
-        nargs="*",
-        type=Kind,
-        default=default.kinds,
-        help="any of: death refusal silence stop",
-    )
+    add("--kinds", nargs="+", default=default.kinds, choices=default.kinds, help="of failure")
+    add_baseline(parser)
     trial = Trial(**vars(parser.parse_args()))
     end_in_order()
     cc = compiler()
@@ -57,18 +38,12 @@ def main() -> int:
     if cc is None or missing is not None:
         print(f"this benchmark requires {missing}", file=sys.stderr)
         return 1
-    for contestant in CONTESTANTS:
+    for contestant in contestants():
         if contestant.find() is None:
             print(f"{contestant.name} is not installed and is skipped")
     with tempfile.TemporaryDirectory(prefix="rrdns-bench-") as directory:
-        smtp = build("smtp", Path(directory), cc)
-        sections = [compare(smtp, trial)]
-        if not trial.only:
-            sections.append(together.compare(smtp, together.Plan()))
-    print(machine())
-    for section in sections:
-        print(f"\n{section.title}\n")
-        print("\n".join(section.lines))
+        times = measure(build("smtp", Path(directory), cc), trial)
+    print(machine(), "", *section(times, trial).lines, sep="\n")
     return 0
 
 

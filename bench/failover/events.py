@@ -1,12 +1,12 @@
-"""Simulated node failures. Each kind has a host with three nodes, one of which fails.
+"""Simulated node failures. Each kind has a host with several nodes that fail in that way.
 
 Every DNS server has its own nodes, so that all servers can be measured at the same time.
 """
 
 import enum
 import subprocess
-from collections.abc import Iterator, Mapping
-from contextlib import contextmanager
+from collections.abc import Iterator, Sequence
+from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -18,28 +18,32 @@ _TABLE = "bench_failover"
 
 
 class Kind(enum.Enum):
-    """A kind of failure; the value is the first label of the host whose node fails that way."""
+    """A kind of failure; the value is the first label of the host whose nodes fail that way."""
 
     DEATH = "death"
-    REFUSAL = "refusal"
     SILENCE = "silence"
+    REFUSAL = "refusal"
     STOP = "stop"
+    FILTER = "filter"
 
 
 WORDS = {
     Kind.DEATH: "dead node (refuses connections)",
-    Kind.REFUSAL: "node that greets with 421",
     Kind.SILENCE: "silent node (drops all packets)",
+    Kind.REFUSAL: "node that greets with 421",
     Kind.STOP: "hung node (accepts connections, never greets)",
+    Kind.FILTER: "node with a dead filter (greets, but defers all mail)",
 }
 
 
-def addresses(server: int) -> dict[Kind, tuple[str, ...]]:
-    """Return each host's addresses for the DNS server with this index; the first address fails."""
-    return {
-        kind: (f"127.{10 + server}.{number}.1", *(f"127.{10 + server}.0.{n}" for n in (2, 3)))
-        for number, kind in enumerate(Kind, 1)
-    }
+def failing_addresses(server: int, kind: Kind, count: int) -> list[str]:
+    """Return the addresses that fail in one way, for the DNS server with this index."""
+    return [f"127.{10 + server}.{1 + list(Kind).index(kind)}.{n + 1}" for n in range(count)]
+
+
+def healthy_addresses(server: int, count: int) -> list[str]:
+    """Return the addresses that never fail, which all hosts of one DNS server share."""
+    return [f"127.{10 + server}.0.{n + 1}" for n in range(count)]
 
 
 @dataclass(slots=True)
@@ -51,47 +55,50 @@ class Victim:
     address: str
     peer: Peer
 
+    def check_times(self, *, transactions: bool) -> list[float]:
+        """Return when each check ended: either those that sent MAIL FROM, or the others."""
+        return [one.ended for one in self.peer.sessions() if one.sent_mail == transactions]
+
     def fail(self) -> None:
         """Make the node fail in the way that its `kind` names."""
         match self.kind:
             case Kind.DEATH:
                 smtp.stop(self.peer)
-            case Kind.REFUSAL:
-                self.peer.refuse()
             case Kind.SILENCE:
                 _nft(f"add element inet {_TABLE} dropped {{ {self.address} }}")
+            case Kind.REFUSAL:
+                self.peer.refuse()
             case Kind.STOP:
                 self.peer.freeze()
+            case Kind.FILTER:
+                self.peer.defer_mail()
 
     def recover(self) -> None:
         """Undo the failure."""
         match self.kind:
             case Kind.DEATH:
                 self.peer = smtp.start(self.program, PORT, self.address)
-            case Kind.REFUSAL:
-                self.peer.accept()
             case Kind.SILENCE:
                 _nft(f"delete element inet {_TABLE} dropped {{ {self.address} }}")
+            case Kind.REFUSAL | Kind.FILTER:
+                self.peer.accept()
             case Kind.STOP:
                 self.peer.thaw()
 
 
 @contextmanager
-def victims(program: Path, hosts: Mapping[Kind, tuple[str, ...]]) -> Iterator[dict[Kind, Victim]]:
-    """Run the SMTP servers for one DNS server's hosts; yield the nodes that can be made to fail."""
-    healthy = [
-        smtp.start(program, PORT, address)
-        for address in {address for own in hosts.values() for address in own[1:]}
-    ]
-    found = {
-        kind: Victim(kind, program, own[0], smtp.start(program, PORT, own[0]))
-        for kind, own in hosts.items()
-    }
-    try:
-        yield found
-    finally:
-        for peer in (*healthy, *(victim.peer for victim in found.values())):
-            smtp.stop(peer)
+def victims(
+    program: Path, kind: Kind, addresses: Sequence[str], log_directory: Path
+) -> Iterator[list[Victim]]:
+    """Run an SMTP server on each address while the block runs."""
+    with ExitStack() as stack:
+        nodes = []
+        for address in addresses:
+            peer = smtp.start(program, PORT, address, log_directory / address)
+            nodes.append(Victim(kind, program, address, peer))
+            # A dead node gets a new peer when it recovers.
+            stack.callback(lambda node: smtp.stop(node.peer), nodes[-1])
+        yield nodes
 
 
 def prepare_namespace() -> None:

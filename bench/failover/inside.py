@@ -1,22 +1,28 @@
-"""Runs the failover trials in a private network namespace, and prints the times as JSON."""
+"""The part that runs in its own network namespace: takes the SMTP server and a trial as JSON."""
 
-import argparse
 import asyncio
 import json
 import subprocess
 import sys
-import tempfile
-import time
 from collections.abc import Iterator
 from contextlib import ExitStack, closing, contextmanager
 from dataclasses import asdict
 from pathlib import Path
 
-from bench.failover.contestants import CONTESTANTS, Contestant, Hosts
-from bench.failover.events import Kind, addresses, prepare_namespace, victims
+from bench.failover.contestants import Contestant, Hosts, contestants
+from bench.failover.events import (
+    PORT,
+    Kind,
+    failing_addresses,
+    healthy_addresses,
+    prepare_namespace,
+    victims,
+)
+from bench.failover.run import Trial
 from bench.failover.watching import Asker, Plan, Seen, watch
+from bench.loads.smtp import serving
 from bench.measure.ending import end_in_order
-from bench.measure.running import end, free_port
+from bench.measure.running import end, free_port, workplace
 
 
 @contextmanager
@@ -37,49 +43,46 @@ def _running(contestant: Contestant, program: str, directory: Path, hosts: Hosts
         end(process)
 
 
-async def _watch_all(options: argparse.Namespace, stack: ExitStack) -> dict[str, dict[str, Seen]]:
-    top = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="rrdns-failover-")))
-    plan = Plan(
-        options.patience, options.repeats, options.settle, time.monotonic() + options.seconds
-    )
-    watched: list[tuple[str, str, asyncio.Task[Seen]]] = []
-    for number, contestant in enumerate(CONTESTANTS):
+def _plan(trial: Trial, contestant: Contestant, kind: Kind) -> Plan:
+    if kind is Kind.FILTER and contestant.transaction_seconds is not None:
+        return Plan(trial.patience, trial.settle, contestant.transaction_seconds, transactions=True)
+    return Plan(trial.patience, trial.settle, contestant.interval_seconds)
+
+
+async def _watch_all(smtp: Path, trial: Trial, stack: ExitStack) -> dict[str, dict[str, Seen]]:
+    top = stack.enter_context(workplace())
+    watches: dict[str, dict[str, asyncio.Task[Seen]]] = {}
+    for number, contestant in enumerate(contestants(trial.baseline)):
         program = contestant.find()
-        if program is None or (options.only and contestant.name not in options.only):
+        if program is None or (trial.only and contestant.name not in trial.only):
             continue
-        hosts = addresses(number)
-        nodes = stack.enter_context(victims(options.smtp, hosts))
+        # As many as fail, because gdnsd returns all addresses once more than half are down.
+        healthy = healthy_addresses(number, trial.repeats)
+        for address in healthy:
+            stack.enter_context(serving(smtp, PORT, address))
+        nodes, hosts = {}, {}
+        for kind in map(Kind, trial.kinds):
+            failing = failing_addresses(number, kind, trial.repeats)
+            nodes[kind] = stack.enter_context(victims(smtp, kind, failing, top))
+            hosts[kind.value] = [*failing, *healthy]
         port = stack.enter_context(_running(contestant, program, top / str(number), hosts))
-        for kind in map(Kind, options.kinds):
-            asker = stack.enter_context(closing(Asker(port, kind, nodes[kind].address)))
-            work = watch(asker, nodes[kind], plan, seed=len(watched))
-            watched.append((contestant.name, kind.value, asyncio.create_task(work)))
-    found: dict[str, dict[str, Seen]] = {}
-    for name, label, task in watched:
-        found.setdefault(name, {})[label] = await task
-    return found
+        watches[contestant.name] = {}
+        for kind, own in nodes.items():
+            asker = stack.enter_context(closing(Asker(port, kind.value)))
+            work = watch(asker, own, _plan(trial, contestant, kind))
+            watches[contestant.name][kind.value] = asyncio.create_task(work)
+    await asyncio.gather(*(task for own in watches.values() for task in own.values()))
+    return {name: {k: task.result() for k, task in own.items()} for name, own in watches.items()}
 
 
-def main() -> int:
-    """Prepare the namespace, measure all servers at the same time, and print the results."""
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--smtp", type=Path, required=True, help="the compiled programs/smtp.c")
-    parser.add_argument("--patience", type=float, required=True)
-    parser.add_argument("--seconds", type=float, required=True)
-    parser.add_argument("--repeats", type=int, required=True)
-    parser.add_argument("--settle", type=float, required=True)
-    parser.add_argument("--only", nargs="*", default=[])
-    parser.add_argument("--kinds", nargs="*", default=[kind.value for kind in Kind])
-    options = parser.parse_args()
+def main() -> None:
+    """Prepare the namespace, measure all servers at the same time, and print the times as JSON."""
     end_in_order()
     prepare_namespace()
     with ExitStack() as stack:
-        found = asyncio.run(_watch_all(options, stack))
-    json.dump(
-        {name: {k: asdict(s) for k, s in own.items()} for name, own in found.items()}, sys.stdout
-    )
-    return 0
+        times = asyncio.run(_watch_all(Path(sys.argv[1]), Trial(**json.loads(sys.argv[2])), stack))
+    json.dump(times, sys.stdout, default=asdict)
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    main()

@@ -1,57 +1,59 @@
-"""Makes nodes fail and recover, and times how long the DNS answers take to change."""
+"""Makes nodes fail and recover, and times how long the DNS answers take to change.
+
+The time to find a failure depends on how soon the next check comes. So the nodes of a host fail
+at evenly spaced points of the check interval, each counted from a check that the node has seen.
+Every server thus gets the same mix of lucky and unlucky moments, including the worst.
+"""
 
 import asyncio
-import random
+import math
 import socket
 import time
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 
-from bench.failover.events import Kind, Victim
+from bench.failover.events import Victim
 from bench.loads.messages import message
 
-_POLL_SECONDS = 0.05
+_POLL_SECONDS = 0.02
+_LOG_POLL_SECONDS = 0.05
 _LOST_SECONDS = 0.5
-# The pause between trials is random, so that failures are not in step with the health checks.
-_PAUSE_SECONDS = (1.0, 4.0)
 _READY_SECONDS = 60.0
+# Servers combine changes that come in quick succession, so the nodes of a host fail one by one.
+_STAGGER_SECONDS = 2.0
 
 
 @dataclass(slots=True)
 class Seen:
-    """The seconds until a node was removed (`out`) and restored (`back`), for each trial.
+    """The seconds until each node was removed (`out`) and restored (`back`).
 
-    None means that the benchmark stopped waiting.
+    The time is infinite if the benchmark stopped waiting.
     """
 
-    out: list[float | None] = field(default_factory=list)
-    back: list[float | None] = field(default_factory=list)
+    out: list[float] = field(default_factory=list)
+    back: list[float] = field(default_factory=list)
 
 
 @dataclass(frozen=True, slots=True)
 class Plan:
-    """The limits of the failover trials: the wait for a change, their number, and a deadline.
+    """How long to wait for a changed answer, and before the first failure.
 
-    The first trial starts after `settling_seconds`.
+    `interval_seconds` belongs to the check that is to find the failure. With `transactions`, that
+    is the check that sends MAIL FROM.
     """
 
-    patience: float
-    repeats: int
-    settling_seconds: float
-    last_begin: float
-
-    def may_go_on(self) -> bool:
-        """Return whether another trial may start (`last_begin` is monotonic time)."""
-        return time.monotonic() < self.last_begin
+    patience_seconds: float
+    settle_seconds: float
+    interval_seconds: float
+    transactions: bool = False
 
 
 class Asker:
-    """Polls a DNS server for one host, to see whether the answer contains a given address."""
+    """Queries a DNS server for the addresses of one host."""
 
-    def __init__(self, port: int, kind: Kind, address: str) -> None:
-        self.name = f"{kind.value}.example.com, port {port}"
-        self._query = message(1, f"{kind.value}.example.com", "A")
-        self._address = socket.inet_aton(address)
+    def __init__(self, port: int, host: str) -> None:
+        self.name = f"{host}.example.com, port {port}"
+        self._query = message(1, f"{host}.example.com", "A")
         self._socket = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
         self._socket.setblocking(False)
         self._socket.connect(("127.0.0.1", port))
@@ -60,62 +62,85 @@ class Asker:
         """Close the socket."""
         self._socket.close()
 
-    async def answers(self) -> bool | None:
-        """Return whether the answer to one query has the address; None if it is empty or lost."""
-        primaries = asyncio.get_running_loop().sock_recv(self._socket, 4096)
+    async def presence(self, addresses: Sequence[str]) -> dict[str, bool]:
+        """Return whether one answer has each address; empty if the answer is empty or lost."""
         try:
             self._socket.send(self._query)
             async with asyncio.timeout(_LOST_SECONDS):
-                reply = await primaries
-        except (OSError, TimeoutError):
-            primaries.close()
-            return None
-        return self._address in reply if reply[6:8] != b"\0\0" else None
-
-    async def took(
-        self, event: Callable[[], None], *, answered: bool, patience: float
-    ) -> float | None:
-        """Trigger an event, then poll until the address is present (`answered`) or absent.
-
-        Returns the seconds since the event, or None after `patience` seconds.
-        """
-        began = time.monotonic()
-        await asyncio.to_thread(event)
-        while time.monotonic() < began + patience:
-            if await self.answers() is answered:
-                return time.monotonic() - began
-            await asyncio.sleep(_POLL_SECONDS)
-        return None
+                reply = await asyncio.get_running_loop().sock_recv(self._socket, 4096)
+        except OSError:
+            return {}
+        if reply[6:8] == b"\0\0":
+            return {}
+        return {one: b"\0\4" + socket.inet_aton(one) in reply for one in addresses}
 
 
-async def watch(asker: Asker, victim: Victim, plan: Plan, seed: int) -> Seen:
-    """Make one node fail and recover as often as the plan allows, but at least once.
+async def watch(asker: Asker, nodes: Sequence[Victim], plan: Plan) -> Seen:
+    """Make each node fail once, and then recover.
 
-    Raises RuntimeError if the server does not return the node while it is healthy.
+    Recovery is not timed if a removal took more than half of the patience. Raises RuntimeError if
+    the server does not check the nodes, or does not return them while they are healthy.
     """
-    seen = Seen()
-    source = random.Random(seed)
-    for number in range(plan.repeats):
-        if number and not plan.may_go_on():
-            break
-        await _settled(asker, plan.settling_seconds if number == 0 else 0.0, source)
-        seen.out.append(await asker.took(victim.fail, answered=False, patience=plan.patience))
-        back = await asker.took(victim.recover, answered=True, patience=plan.patience)
-        if seen.out[-1] is None:
-            # A node that was never removed has no recovery time.
-            break
-        seen.back.append(back)
-        if back is None:
-            break
-    return seen
+    addresses = [node.address for node in nodes]
+    await _until_returned(asker, addresses)
+    await asyncio.sleep(plan.settle_seconds)
+    # The first checks of a server may remove a node briefly.
+    await _until_returned(asker, addresses)
+    delays = [plan.interval_seconds * number / len(nodes) for number in range(len(nodes))]
+    schedule = list(zip(nodes, delays, strict=True))
+    failures = {
+        node.address: _fail(node, number * _STAGGER_SECONDS, delay, plan)
+        for number, (node, delay) in enumerate(schedule)
+    }
+    out = await _times_until(asker, failures, plan.patience_seconds, present=False)
+    if max(out) > plan.patience_seconds / 2:
+        return Seen(out)
+    now = time.monotonic()
+    recoveries = {node.address: _at(now + delay, node.recover) for node, delay in schedule}
+    return Seen(out, await _times_until(asker, recoveries, plan.patience_seconds, present=True))
 
 
-async def _settled(asker: Asker, seconds: float, source: random.Random) -> None:
-    """Wait until the server returns the node steadily: its first checks may remove it briefly."""
-    end = time.monotonic() + _READY_SECONDS
-    while time.monotonic() < end:
-        await asker.took(lambda: None, answered=True, patience=_READY_SECONDS)
-        await asyncio.sleep(seconds + source.uniform(*_PAUSE_SECONDS))
-        if await asker.answers():
-            return
-    raise RuntimeError(f"{asker.name} does not return all of its nodes")
+async def _until_returned(asker: Asker, addresses: Sequence[str]) -> None:
+    deadline = time.monotonic() + _READY_SECONDS
+    while await asker.presence(addresses) != dict.fromkeys(addresses, True):
+        if time.monotonic() > deadline:
+            raise RuntimeError(f"{asker.name} does not return all of its nodes")
+        await asyncio.sleep(_POLL_SECONDS)
+
+
+async def _fail(node: Victim, wait_seconds: float, delay_seconds: float, plan: Plan) -> float:
+    """Wait, then make a node fail some time after its next check; return when it failed."""
+    await asyncio.sleep(wait_seconds)
+    began = time.monotonic()
+    while (checked := max(node.check_times(transactions=plan.transactions), default=0)) < began:
+        if time.monotonic() > began + plan.interval_seconds + _READY_SECONDS:
+            raise RuntimeError(f"{node.address} is not being checked")
+        await asyncio.sleep(_LOG_POLL_SECONDS)
+    return await _at(checked + delay_seconds, node.fail)
+
+
+async def _at(moment: float, event: Callable[[], None]) -> float:
+    await asyncio.sleep(moment - time.monotonic())
+    await asyncio.to_thread(event)
+    return time.monotonic()
+
+
+async def _times_until(
+    asker: Asker, events: Mapping[str, Awaitable[float]], patience_seconds: float, *, present: bool
+) -> list[float]:
+    """Return the seconds from each address's event until it is present, or absent."""
+    pending = {address: asyncio.ensure_future(event) for address, event in events.items()}
+    seconds = dict.fromkeys(events, math.inf)
+    while pending:
+        await asyncio.sleep(_POLL_SECONDS)
+        began = {address: event.result() for address, event in pending.items() if event.done()}
+        if not began:
+            continue
+        presence = await asker.presence(list(began))
+        for address, moment in began.items():
+            elapsed = time.monotonic() - moment
+            if presence.get(address) is present:
+                seconds[address] = elapsed
+            if presence.get(address) is present or elapsed > patience_seconds:
+                del pending[address]
+    return list(seconds.values())

@@ -16,13 +16,12 @@ from pathlib import Path
 
 from bench.filters.mail import Outcome, send_through
 from bench.filters.programs import NotInstalledError
-from bench.filters.results import Plan, Presence, Result
+from bench.filters.results import Plan, Presence, Result, Run
 from bench.filters.servers import SERVERS, Zone
 from bench.filters.setups import SETUPS, Setup
 from bench.filters.site import Daemon, Node, Site
 from bench.loads.messages import message
 from bench.measure.running import free_port
-from tools.fences import ROOT
 
 _POLL_SECONDS = 1.0
 _QUERY_SECONDS = 10.0
@@ -36,7 +35,7 @@ _FIRST_MAIL_SECONDS = 120.0
 Answers = dict[str, dict[str, list[tuple[float, bool]]]]
 
 
-def measure(directory: Path, plan: Plan) -> dict[str, Result]:
+def measure(directory: Path, plan: Plan) -> Run:
     """Run the plan, and return the result of each setup."""
     site = Site(directory)
     healthy = [site.node(), site.node()]
@@ -51,7 +50,7 @@ def measure(directory: Path, plan: Plan) -> dict[str, Result]:
         else:
             events.append(event)
     if not nodes:
-        return results
+        return Run(results)
     site.start()
 
     with ThreadPoolExecutor(len(nodes) + 1) as pool:
@@ -66,14 +65,14 @@ def measure(directory: Path, plan: Plan) -> dict[str, Result]:
         before = {name: sent.result() for name, sent in send_mail(_FIRST_MAIL_SECONDS).items()}
         servers = _start_servers(directory, Zone(nodes, healthy, plan.transaction_seconds))
         watch = partial(_watch, servers, nodes, healthy[0], plan.max_lag_seconds)
-        warm_up = watch(time.monotonic(), plan.warm_up_seconds)
+        warm_up, warm_up_lag = watch(time.monotonic(), plan.warm_up_seconds)
         began = time.monotonic()
         for event in events:
             event()
         watching = pool.submit(watch, began, plan.watch_seconds)
         time.sleep(plan.settle_seconds)
         after = {name: sent.result() for name, sent in send_mail(plan.mail_seconds).items()}
-        answers = watching.result()
+        answers, lag = watching.result()
 
     if plan.log_directory is not None:
         _copy_logs(directory, nodes, Path(plan.log_directory))
@@ -88,7 +87,7 @@ def measure(directory: Path, plan: Plan) -> dict[str, Result]:
                 [server for server, seen in warm_up[name].items() if not seen[-1][1]],
             ),
         )
-    return results
+    return Run(results, max(warm_up_lag, lag))
 
 
 def exclusion(setup: Setup, before: Outcome, after: Outcome, early: Iterable[str]) -> str | None:
@@ -114,7 +113,6 @@ def _copy_logs(directory: Path, nodes: Mapping[str, Node], target: Path) -> None
 
 
 def _start_servers(directory: Path, zone: Zone) -> dict[str, Daemon]:
-    os.environ["PYTHONPATH"] = str(ROOT)
     servers = {}
     for server in SERVERS:
         program = server.find()
@@ -139,21 +137,20 @@ def _watch(
     max_lag_seconds: float,
     began: float,
     seconds: float,
-) -> Answers:
-    """Query all servers repeatedly; raises RuntimeError if the machine is overloaded."""
+) -> tuple[Answers, float]:
+    """Query all servers repeatedly; return their answers and the longest lag.
+
+    The lag is the time for one round of queries and for the greeting of a healthy node.
+    """
     answers: Answers = {host: defaultdict(list) for host in nodes}
-    last_round = time.monotonic()
+    last_round, lag_seconds = time.monotonic(), 0.0
     while True:
         # On an overloaded machine, working nodes greet too late and are rightly removed.
         with suppress(TimeoutError), socket.socket() as client:
             client.settimeout(max_lag_seconds)
             client.connect((control.address, 25))
             client.recv(1024)
-        if time.monotonic() - last_round > max_lag_seconds:
-            raise RuntimeError(
-                "the machine is too busy: one round of queries and a healthy node's greeting"
-                f" took more than {max_lag_seconds:g} s"
-            )
+        lag_seconds = max(lag_seconds, time.monotonic() - last_round)
         last_round = time.monotonic()
         for name, daemon in servers.items():
             for host, node in nodes.items():
@@ -163,7 +160,7 @@ def _watch(
                 present = b"\0\4" + socket.inet_aton(node.address) in response
                 answers[host][name].append((time.monotonic() - began, present))
         if time.monotonic() > began + seconds:
-            return answers
+            return answers, lag_seconds
         time.sleep(_POLL_SECONDS)
 
 
@@ -184,8 +181,8 @@ def main() -> None:
     """Measure and print."""
     if os.getpid() != 1:
         sys.exit("this module changes routes and mounts: run python -m bench.filters instead")
-    results = measure(Path(sys.argv[1]), Plan(**json.loads(sys.argv[2])))
-    json.dump({name: asdict(result) for name, result in results.items()}, sys.stdout)
+    run = measure(Path(sys.argv[1]), Plan(**json.loads(sys.argv[2])))
+    json.dump(asdict(run), sys.stdout)
 
 
 if __name__ == "__main__":

@@ -18,6 +18,7 @@ from bench.filters.site import SENDER, Node
 
 RECIPIENT = f"user@{CUSTOMER_DOMAIN}"
 _AUTHOR = "author@sender.test"
+_CLEAN_TEXT = "The minutes of the meeting are attached."
 _RETRY_SECONDS = 6.0
 # How long after the clean message an accepted spam or virus may still arrive.
 _GRACE_SECONDS = 10.0
@@ -38,7 +39,7 @@ def send_through(node: Node, inbox: Path, patience_seconds: float) -> Outcome:
     unmarked, and the virus does not arrive.
     """
     deadline = time.monotonic() + patience_seconds
-    clean = _message("The minutes of the meeting are attached.", uuid.uuid4().bytes)
+    clean = _message(_CLEAN_TEXT, uuid.uuid4().bytes)
     unwanted = {"spam": _message(f"Collect your {SPAM_PHRASE} today.", uuid.uuid4().bytes)}
     if node.scans_viruses:
         # The random bytes defeat the scanners' caches.
@@ -63,6 +64,12 @@ def send_through(node: Node, inbox: Path, patience_seconds: float) -> Outcome:
             if headers is not None and not (kind == "spam" and _is_marked(headers)):
                 return Outcome(False, f"{kind} is delivered")
     return Outcome(True, "delivered and filtered")
+
+
+def send_clean(node: Node, count: int) -> None:
+    """Send clean messages, as ordinary senders do, without asking what becomes of them."""
+    for _ in range(count):
+        _send(node.address, _message(_CLEAN_TEXT, b"notes"), time.monotonic() + _GRACE_SECONDS)
 
 
 def _message(text: str, attachment: bytes) -> EmailMessage:

@@ -22,6 +22,7 @@ NAME_SERVERS = "198.51.100.0/24"
 SPAM_PHRASE = "unclaimed lottery winnings"
 VIRUS_PATTERN = b"harmless stand-in for a virus, known only to this benchmark"
 _EICAR_PATTERN = b"STANDARD-ANTIVIRUS-TEST-FILE"
+_CHECK_CLAMD = Path("/usr/lib/nagios/plugins/check_clamd")
 _NOBODY = 65534
 _QUEUES = "incoming active deferred defer bounce trace flush hold corrupt private public"
 _SERVICES = """\
@@ -180,6 +181,13 @@ DatabaseDirectory {directory}
 TemporaryDirectory {directory}
 """)
     return [program, f"--config-file={directory}/clamd.conf"]
+
+
+def check_clamd(port: int) -> str:
+    """Return the command of the monitoring plugin that asks ClamAV on a port of loopback."""
+    if not _CHECK_CLAMD.exists():
+        raise NotInstalledError(_CHECK_CLAMD.name)
+    return f"{_CHECK_CLAMD} -H 127.0.0.1 -p {port}"
 
 
 def amavis(directory: Path, ports: Sequence[int], clamd_port: int) -> list[str]:

@@ -9,9 +9,10 @@ from dataclasses import dataclass, field
 class Plan:
     """The setups to run (none: all) and the schedule.
 
-    The servers check working nodes for `warm_up_seconds`, then all events happen. The test mail
+    The servers check working nodes for `warm_up_seconds`, which covers two transaction checks:
+    rrdns must learn what a working node accepts and rejects. Then all events happen. The test mail
     follows after `settle_seconds`. The answers are watched for `watch_seconds` from the events.
-    The run aborts if it stalls for `max_lag_seconds`.
+    If the run stalls for `max_lag_seconds`, the report says that the machine was overloaded.
     """
 
     setups: Sequence[str] = ()
@@ -33,7 +34,6 @@ QUICK = Plan(
     mail_seconds=10.0,
     watch_seconds=14.0,
     stable_seconds=2.0,
-    max_lag_seconds=30.0,
     transaction_seconds=1.0,
 )
 
@@ -78,13 +78,23 @@ class Result:
     excluded: str | None = None
 
 
-def read(text: str) -> dict[str, Result]:
+@dataclass(frozen=True, slots=True)
+class Run:
+    """The result of each setup, and the longest time that the observer was held up."""
+
+    results: dict[str, Result]
+    lag_seconds: float = 0.0
+
+
+def read(text: str) -> Run:
     """Parse the JSON that `bench.filters.inside` prints."""
-    return {
+    run = json.loads(text)
+    results = {
         name: Result(
             result["mail"],
             {server: Presence(**seen) for server, seen in result["servers"].items()},
             result["excluded"],
         )
-        for name, result in json.loads(text).items()
+        for name, result in run["results"].items()
     }
+    return Run(results, run["lag_seconds"])

@@ -7,12 +7,12 @@ import tempfile
 from dataclasses import asdict
 
 from bench.failover.run import lacking as lacking_for_namespaces
-from bench.filters.results import Plan, Result, read
+from bench.filters.results import Plan, Run, read
 from bench.measure.cores import all_cpus, pinned
 from bench.servers.world import installed
 from tools.fences import ROOT
 
-_TIMEOUT_SECONDS = 570.0
+_TIMEOUT_SECONDS = 450.0
 
 
 def lacking() -> str | None:
@@ -23,7 +23,7 @@ def lacking() -> str | None:
     return lacking_for_namespaces()
 
 
-def measure(plan: Plan) -> dict[str, Result]:
+def measure(plan: Plan) -> Run:
     """Return the result of each setup; raises RuntimeError if the run fails."""
     with tempfile.TemporaryDirectory(prefix="rrdns-filters-") as directory:
         # The kernel kills all daemons when the first process of the PID namespace exits.

@@ -1,17 +1,18 @@
 """The DNS servers. Each setup is an MX host with the node under test and two healthy nodes."""
 
-import sys
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
-from typing import Any, NamedTuple
+from typing import Any
 
 import yaml
 
-from bench.failover.contestants import CONTESTANTS
+from bench.failover.contestants import write_gdnsd, write_powerdns
 from bench.filters.programs import from_manual
-from bench.filters.site import Node
+from bench.filters.site import AGENT_MAX_AGE_SECONDS, Node
+from bench.servers.rrdns import executable
+from bench.servers.world import installed
 
 
 @dataclass(frozen=True, slots=True)
@@ -31,12 +32,6 @@ class Server:
     checks: str
     find: Callable[[], str | None]
     write: Callable[[str, Path, int, Zone], list[str]]
-
-
-class _Host(NamedTuple):
-    """A host name in the form that the failover scenario's configurations expect."""
-
-    value: str
 
 
 def _write_rrdns(
@@ -75,7 +70,7 @@ def _write_rrdns(
         },
     }
     (directory / "rrdns.yaml").write_text(yaml.safe_dump(configuration))
-    return [program, "-m", "rrdns", "-c", str(directory / "rrdns.yaml"), "serve"]
+    return [program, "-c", str(directory / "rrdns.yaml"), "serve"]
 
 
 def _samples(node: Node) -> list[str]:
@@ -86,43 +81,53 @@ def _samples(node: Node) -> list[str]:
 
 
 def _rrdns(name: str, checks: str, **settings: Any) -> Server:
-    return Server(name, checks, lambda: sys.executable, partial(_write_rrdns, **settings))
+    return Server(name, checks, executable, partial(_write_rrdns, **settings))
 
 
-def _from_failover(name: str, checks: str, contestant_name: str) -> Server:
-    (contestant,) = (one for one in CONTESTANTS if one.name == contestant_name)
-
+def _connecting(
+    name: str, checks: str, program: str, write_hosts: Callable[..., list[str]], **settings: Any
+) -> Server:
     def write(program: str, directory: Path, port: int, zone: Zone) -> list[str]:
         healthy = [node.address for node in zone.healthy]
-        hosts = {_Host(host): (node.address, *healthy) for host, node in zone.nodes.items()}
-        return contestant.write(program, directory, port, hosts)
+        hosts = {host: (node.address, *healthy) for host, node in zone.nodes.items()}
+        return write_hosts(program, directory, port, hosts, **settings)
 
-    return Server(name, checks, contestant.find, write)
+    return Server(name, checks, installed(program), write)
 
 
 # Each rrdns has its own source address, so that it does not use up another's rate limit.
 SERVERS = (
     _rrdns(
         "rrdns",
-        "default: EHLO every 3 s, MAIL FROM every 30 s",
+        "default: EHLO every 3 s, a transaction without a message every 30 s",
         source="198.51.100.1",
         samples=False,
         agent=False,
     ),
     _rrdns(
         "rrdns + samples",
-        "also a test recipient, GTUBE and EICAR",
+        "also a test recipient, GTUBE, EICAR and the control message",
         source="198.51.100.2",
         samples=True,
         agent=False,
     ),
     _rrdns(
         "rrdns + samples + agent",
-        "also `rrdns-agent` on each node",
+        f"also `rrdns-agent` on each node, with `--max-age {AGENT_MAX_AGE_SECONDS}` (default 900),"
+        " and `--check check_clamd` behind an after-queue filter",
         source="198.51.100.3",
         samples=True,
         agent=True,
     ),
-    _from_failover("gdnsd", "`tcp_connect` every 3 s", "gdnsd, 3 s"),
-    _from_failover("PowerDNS", "`ifportup` every second", "PowerDNS, 1 s"),
+    _connecting(
+        "gdnsd",
+        "`tcp_connect` every 3 s",
+        "gdnsd",
+        write_gdnsd,
+        thresholds=", interval => 3, timeout => 2,"
+        " down_thresh => 2, ok_thresh => 1, up_thresh => 3",
+    ),
+    _connecting(
+        "PowerDNS", "`ifportup` every second", "pdns_server", write_powerdns, interval_seconds=1
+    ),
 )

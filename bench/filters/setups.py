@@ -1,11 +1,12 @@
 """The setups: each builds a node that works, and returns it with the event that befalls it."""
 
+import threading
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from functools import partial
 
-from bench.filters.mail import RECIPIENT
-from bench.filters.programs import NAME_SERVERS, write_backdated
+from bench.filters.mail import RECIPIENT, send_clean
+from bench.filters.programs import NAME_SERVERS, check_clamd, write_backdated
 from bench.filters.resolver import BLOCK_LIST, Fault
 from bench.filters.site import CUSTOMER_SERVER, Daemon, Node, Site, drop_packets
 
@@ -51,7 +52,20 @@ def _postfix(event: Callable[[Node], object] | None = None, **settings: str) -> 
 def _resolver(fault: Fault, **settings: str) -> Build:
     # Postfix's default. The other nodes skip this lookup, which would keep the resolvers busy.
     settings["smtpd_peername_lookup"] = "yes"
-    return _postfix(lambda node: node.resolver.fail(fault), **settings)
+
+    def event(node: Node) -> None:
+        node.resolver.fail(fault)
+        if fault is Fault.ALL_LISTED:
+            # Each smtpd process keeps the block list's answers until it exits.
+            node.reload()
+
+    return _postfix(event, **settings)
+
+
+def _hang_queue_manager(node: Node) -> None:
+    node.freeze_service("qmgr")
+    # Mail keeps coming, and the agent reports a queue as stuck only from five messages on.
+    threading.Thread(target=send_clean, args=(node, 5), daemon=True).start()
 
 
 def _greets_after(seconds: int) -> Build:
@@ -140,6 +154,7 @@ def _rspamd_clamav(name: str, *, dies: bool, files: Mapping[str, str] | None = N
 def _amavis(fate: str, *, after_queue: bool) -> Build:
     def build(site: Site) -> Built:
         clamd = "dead" if fate == "clamav-dead" else "healthy"
+        plugin = check_clamd(site.clamd(clamd).port) if after_queue else ""
         amavis, port = site.amavis(fate, clamd)
         reinjection = (
             f"127.0.0.1:{port + 1} inet n - n - - smtpd -o content_filter= -o smtpd_proxy_filter=\n"
@@ -150,7 +165,9 @@ def _amavis(fate: str, *, after_queue: bool) -> Build:
             else {"smtpd_proxy_filter": f"127.0.0.1:{port}"}
         )
         # amavis accepts connections only from loopback.
-        node = site.node(services=reinjection, smtpd_milters="", smtp_bind_address="", **hook)
+        node = site.node(
+            services=reinjection, plugin=plugin, smtpd_milters="", smtp_bind_address="", **hook
+        )
         node.scans_viruses, node.filters_after_queue = True, after_queue
         events = {
             "healthy": _nothing,
@@ -207,7 +224,7 @@ _BROKEN: Mapping[str, tuple[str, Build]] = {
         "The queue has the wrong permissions",
         _postfix(lambda node: (node.spool / "incoming").chmod(0o500)),
     ),
-    "qmgr-hung": ("The queue manager hangs", _postfix(lambda node: node.freeze_service("qmgr"))),
+    "qmgr-hung": ("The queue manager hangs", _postfix(_hang_queue_manager)),
     "no-route": (
         "The node cannot reach the customer's server",
         _postfix(lambda node: drop_packets(f"ip saddr {node.address} ip daddr {CUSTOMER_SERVER}")),

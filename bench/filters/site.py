@@ -23,6 +23,8 @@ from tools.fences import ROOT
 SENDER = "203.0.113.25"
 CUSTOMER_SERVER = "203.0.113.80"
 _NODES = "192.0.2"
+# By default, the agent waits longer than a whole run before it calls mail stuck.
+AGENT_MAX_AGE_SECONDS = 30
 _AGENT_PORT = 2599
 _START_SECONDS = 300.0
 _NODES_PER_AMAVIS = 4
@@ -185,11 +187,14 @@ class Site:
         )
         return path
 
-    def node(self, listener: str = "- smtpd", services: str = "", **settings: str) -> Node:
+    def node(
+        self, listener: str = "- smtpd", services: str = "", plugin: str = "", **settings: str
+    ) -> Node:
         """Return a node with an agent, which relays to the customer's server.
 
         `listener` is the process limit and the command of port 25, and `services` are further
-        lines of master.cf. The filter is the healthy rspamd unless `smtpd_milters` is set.
+        lines of master.cf. `plugin` is a command for the agent's `--check`. The filter is the
+        healthy rspamd unless `smtpd_milters` is set.
         """
         if "smtpd_milters" not in settings:
             settings["smtpd_milters"] = f"inet:{self.rspamd().endpoint}"
@@ -216,7 +221,8 @@ class Site:
 
         (directory / "agent").mkdir()
         agent = [sys.executable, str(ROOT / "agent/rrdns-agent"), "--listen", address]
-        agent += ["--config", str(directory / "etc")]
+        agent += ["--config", str(directory / "etc"), "--max-age", str(AGENT_MAX_AGE_SECONDS)]
+        agent += ["--check", plugin] if plugin else []
         self._daemons[f"agent{number}"] = Daemon(agent, directory / "agent", _AGENT_PORT, address)
         return Node(postfix, resolver)
 

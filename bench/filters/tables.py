@@ -2,7 +2,7 @@
 
 from collections.abc import Mapping, Sequence
 
-from bench.filters.results import Plan, Result
+from bench.filters.results import Plan, Result, Run
 from bench.filters.servers import SERVERS
 from bench.filters.setups import SETUPS
 from bench.report.tables import Headline, Section
@@ -16,8 +16,9 @@ _NOTE = (
 )
 
 
-def section(results: Mapping[str, Result], plan: Plan) -> Section:
+def section(run: Run, plan: Plan) -> Section:
     """Return the totals by server, a row for each setup, and the setups that were not counted."""
+    results = run.results
     counted = {name: results[name] for name in SETUPS if name in results}
     excluded = {name: result.excluded for name, result in counted.items() if result.excluded}
     broken = {n: r for n, r in counted.items() if n not in excluded and SETUPS[n].broken}
@@ -31,8 +32,13 @@ def section(results: Mapping[str, Result], plan: Plan) -> Section:
         for label, group in (("broken", broken), ("working", working)):
             removed = (_is_removed(setup, result, name, plan) for setup, result in group.items())
             figures[f"{label}/{name}"] = float(sum(removed))
+    figures["excluded"] = float(len(excluded))
+    figures["wrongly"] = max(
+        (figures[f"working/{name}"] for name in names if name.startswith("rrdns")), default=0.0
+    )
 
     lines = [
+        *_overload(run, plan),
         *_method(plan),
         "",
         "| server | health checks | broken nodes removed | working nodes wrongly removed |",
@@ -61,6 +67,16 @@ def section(results: Mapping[str, Result], plan: Plan) -> Section:
         _headline("Working filter nodes wrongly removed", "working", figures, names),
     ]
     return Section(KEY, TITLE, lines, figures, headlines=headlines)
+
+
+def _overload(run: Run, plan: Plan) -> list[str]:
+    if run.lag_seconds <= plan.max_lag_seconds:
+        return []
+    return [
+        f"**The machine was overloaded, and stalled for {run.lag_seconds:.0f} s.** Working nodes"
+        " may have been removed because they greeted late. Run this scenario again.",
+        "",
+    ]
 
 
 def _method(plan: Plan) -> list[str]:

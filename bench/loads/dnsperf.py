@@ -73,10 +73,10 @@ def parse(output: str, expected: str = "NOERROR") -> Answered:
     """Parse dnsperf's statistics; raises ValueError if they are missing."""
 
     def number(label: str) -> float:
-        found = re.search(rf"^\s*{re.escape(label)}:\s+([\d.]+)", output, re.MULTILINE)
-        if found is None:
+        line = re.search(rf"^\s*{re.escape(label)}:\s+([\d.]+)", output, re.MULTILINE)
+        if line is None:
             raise ValueError(f"dnsperf's output has no {label!r}:\n{output[-2000:]}")
-        return float(found[1])
+        return float(line[1])
 
     good = re.search(rf"^\s*Response codes:.*?\b{expected} (\d+)", output, re.MULTILINE)
     return Answered(

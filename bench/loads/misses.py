@@ -59,8 +59,8 @@ def _dropped(control: Path) -> int | None:
 def dropped_in(metrics: str) -> int:
     """Return the number of queries dropped from the miss queue, from rrdns's metrics text."""
     line = r'^rrdns_dns_dropped_total\{reason="miss_queue"\} (\S+)'
-    found = re.search(line, metrics, re.MULTILINE)
-    return int(float(found[1])) if found else 0
+    sample = re.search(line, metrics, re.MULTILINE)
+    return int(float(sample[1])) if sample else 0
 
 
 def flood_table(rounds: Mapping[str, Mapping[str, Sequence[Flooded]]]) -> list[str]:

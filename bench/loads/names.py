@@ -10,27 +10,17 @@ _TOPS = ("com", "net", "org", "de", "fr", "nl", "co.uk", "com.br")
 def domain_names(count: int, seed: int = 1) -> list[str]:
     """Return `count` different names of about 17 bytes, the same in every run."""
     source = random.Random(seed)
-    found: dict[str, None] = {}
-    while len(found) < count:
+    names: dict[str, None] = {}
+    while len(names) < count:
         parts = source.choices(_SYLLABLES, k=source.randint(3, 6))
         label = "".join(parts)
         if source.random() < 0.3:
             label += f"-{source.randrange(1000)}"
-        found[f"{label}.{source.choice(_TOPS)}"] = None
-    return list(found)
-
-
-def wire_octets(names: Sequence[str]) -> int:
-    """Return the total size of the names in wire format, in bytes."""
-    return sum(len(name) + 2 for name in names)
+        names[f"{label}.{source.choice(_TOPS)}"] = None
+    return list(names)
 
 
 def questions(names: Sequence[str], count: int, seed: int = 2) -> list[tuple[str, str]]:
     """Return `count` MX queries for random names, the same in every run."""
     source = random.Random(seed)
     return [(name, "MX") for name in source.choices(names, k=count)]
-
-
-def typical(names: Sequence[str]) -> str:
-    """Return the name of median length."""
-    return sorted(names, key=lambda name: (len(name), name))[len(names) // 2]

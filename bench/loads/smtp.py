@@ -7,9 +7,18 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
+from typing import NamedTuple
 
 ANY_ADDRESS = "0.0.0.0"
-_RECORD = struct.Struct("=QI")
+_RECORD = struct.Struct("=QI?")
+
+
+class Session(NamedTuple):
+    """A finished connection: its end in monotonic time, and the node's address as an integer."""
+
+    ended: float
+    address: int
+    sent_mail: bool
 
 
 @dataclass(slots=True)
@@ -23,8 +32,12 @@ class Peer:
         """Greet with 421 from now on."""
         self.process.send_signal(signal.SIGUSR1)
 
+    def defer_mail(self) -> None:
+        """Reply to MAIL FROM with 451 from now on."""
+        self.process.send_signal(signal.SIGHUP)
+
     def accept(self) -> None:
-        """Greet with 220 again."""
+        """Greet with 220 and accept mail again."""
         self.process.send_signal(signal.SIGUSR2)
 
     def freeze(self) -> None:
@@ -35,15 +48,15 @@ class Peer:
         """Let the process continue."""
         self.process.send_signal(signal.SIGCONT)
 
-    def connections(self) -> list[tuple[float, int]]:
-        """Return each logged connection's monotonic time and target address (as an integer)."""
+    def sessions(self) -> list[Session]:
+        """Return the sessions that the server has logged."""
         return [] if self.log is None else read_log(self.log.read_bytes())
 
 
-def read_log(data: bytes) -> list[tuple[float, int]]:
-    """Parse a connection log into pairs of monotonic time and target address (as an integer)."""
+def read_log(data: bytes) -> list[Session]:
+    """Parse a log, of which the last record may be incomplete."""
     whole = len(data) - len(data) % _RECORD.size
-    return [(at / 1e9, address) for at, address in _RECORD.iter_unpack(data[:whole])]
+    return [Session(at / 1e9, *rest) for at, *rest in _RECORD.iter_unpack(data[:whole])]
 
 
 @contextmanager

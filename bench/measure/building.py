@@ -5,7 +5,7 @@ import subprocess
 from pathlib import Path
 
 _SOURCES = Path(__file__).parents[1] / "programs"
-PROGRAMS = ("client", "echo", "resolver", "smtp")
+PROGRAMS = ("client", "echo", "smtp")
 
 
 def compiler() -> str | None:

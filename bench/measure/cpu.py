@@ -60,18 +60,18 @@ def tree(processes: Iterable[Process], root: int) -> list[Process]:
 
     The workers of a server that forks twice are adopted by init, but stay in the root's session.
     """
-    known = {process.pid: process for process in processes}
+    by_pid = {process.pid: process for process in processes}
     members = {root}
     grown = True
     while grown:
-        found = {
+        related = {
             process.pid
-            for process in known.values()
+            for process in by_pid.values()
             if process.parent in members or process.session == root
         }
-        grown = not found <= members
-        members |= found
-    return [known[pid] for pid in sorted(members) if pid in known]
+        grown = not related <= members
+        members |= related
+    return [by_pid[pid] for pid in sorted(members) if pid in by_pid]
 
 
 def total_seconds(processes: Iterable[Process]) -> float:

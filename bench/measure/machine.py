@@ -35,7 +35,7 @@ def memory_bytes() -> int:
 
 def versions(servers: Iterable[Server]) -> dict[str, str]:
     """Return the versions of the installed servers that report one."""
-    found = {}
+    by_server = {}
     for server in servers:
         program = server.find()
         if program is None or server.name not in _VERSION_WORDS:
@@ -47,10 +47,10 @@ def versions(servers: Iterable[Server]) -> dict[str, str]:
             timeout=_TIMEOUT_SECONDS,
             check=False,
         )
-        told = version_in(done.stdout + done.stderr)
-        if told is not None:
-            found[server.name] = told
-    return found
+        version = version_in(done.stdout + done.stderr)
+        if version is not None:
+            by_server[server.name] = version
+    return by_server
 
 
 def version_in(words: str) -> str | None:

@@ -1,9 +1,12 @@
 """The options of `python -m bench`, and the paths of the helper programs that it uses."""
 
+import argparse
+import shutil
 from collections.abc import Iterable, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 
+from bench.servers.rrdns import BASELINE, NATIVE
 from bench.servers.world import Server
 
 
@@ -18,7 +21,6 @@ class Options:
     client: Path
     echo: Path
     smtp: Path
-    resolver: Path
     rounds: int
     seconds: float
     clients: int
@@ -28,11 +30,35 @@ class Options:
     executor: str
     quick: bool
     only: frozenset[str]
+    baseline: str | None = None
 
     def chosen(self, servers: Iterable[Server]) -> Sequence[Server]:
-        """Return the servers that `--only` selects, or all if it was not given."""
-        return [server for server in servers if not self.only or server.name in self.only]
+        """Return the servers that `--only` selects, with `--baseline` configured like rrdns."""
+        chosen = []
+        for server in servers:
+            if not self.only or server.name in self.only:
+                chosen.append(server)
+                if server.name == NATIVE and self.baseline is not None:
+                    chosen.append(replace(server, name=BASELINE, find=lambda: self.baseline))
+        return chosen
 
     def size(self, whole: int, quick: int) -> int:
         """Return `quick` in a quick run, and `whole` otherwise."""
         return quick if self.quick else whole
+
+
+def add_baseline(parser: argparse.ArgumentParser) -> None:
+    """Add the option `--baseline`, whose value becomes an absolute path."""
+    parser.add_argument(
+        "--baseline",
+        type=_executable,
+        metavar="PATH",
+        help="the rrdns executable of another build, to measure side by side with this one",
+    )
+
+
+def _executable(text: str) -> str:
+    path = shutil.which(text)
+    if path is None:
+        raise argparse.ArgumentTypeError(f"{text} is not an executable")
+    return str(Path(path).absolute())

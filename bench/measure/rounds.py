@@ -32,7 +32,7 @@ def measured(
     if warm_up is not None:
         for server in servers:
             warm_up(server.port)
-    found: dict[str, list[Round]] = {server.name: [] for server in servers}
+    by_server: dict[str, list[Round]] = {server.name: [] for server in servers}
     for server in in_turn(servers, rounds):
-        found[server.name].append(server.measure(drive))
-    return found
+        by_server[server.name].append(server.measure(drive))
+    return by_server

@@ -46,6 +46,14 @@ class Report:
     unfinished: dict[str, str] = field(default_factory=dict)
     remarks: list[str] = field(default_factory=list)
 
+    def record(self, section: Section) -> None:
+        """Add a section, or replace the one that an earlier run of its scenario left."""
+        keys = [one.key for one in self.sections]
+        if section.key in keys:
+            self.sections[keys.index(section.key)] = section
+        else:
+            self.sections.append(section)
+
     @staticmethod
     def begun(
         options: Options, servers: Iterable[Server], load_average: float, left_out: Sequence[str]
@@ -150,7 +158,7 @@ def _conditions(report: Report, by_verdict: dict[Verdict, list[Outcome]]) -> lis
     if report.left_out:
         items.append(f"Not installed, so not measured: {', '.join(map(display, report.left_out))}.")
     if any(by_verdict.values()):
-        counts = ", ".join(f"{len(found)} {kind.value}" for kind, found in by_verdict.items())
+        counts = ", ".join(f"{len(own)} {kind.value}" for kind, own in by_verdict.items())
         items.append(f"Goals: {counts}.")
     return [f"- {item}" for item in items]
 
@@ -184,23 +192,17 @@ def _missed(missed: Sequence[Outcome]) -> list[str]:
 def _on_a_par(close: Sequence[Outcome]) -> list[str]:
     if not close:
         return []
-    rows = [(_link(one.section), one.goal.label, one.goal.bound, _measured(one)) for one in close]
     return [
         "The median misses these goals, but [each limit lies within the spread](README.md#goals).",
         "",
-        *markdown_table(("section", "goal", "limit", "measured (spread)"), rows, 2),
+        *_goal_table(close),
     ]
 
 
 def _met(met: Sequence[Outcome]) -> list[str]:
-    if not met:
-        return []
-    rows = [
-        (link, "<br>".join(f"{one.goal.label}: {one.goal.bound}" for one in group))
-        for link, group in groupby(met, lambda one: _link(one.section))
-    ]
-    return [
-        "The measured figures are in the linked sections.",
-        "",
-        *markdown_table(("section", "goals"), rows, 2),
-    ]
+    return _goal_table(met) if met else []
+
+
+def _goal_table(judged: Sequence[Outcome]) -> list[str]:
+    rows = [(_link(one.section), one.goal.label, one.goal.bound, _measured(one)) for one in judged]
+    return markdown_table(("section", "goal", "limit", "measured (spread)"), rows, 2)

@@ -4,7 +4,6 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from statistics import median, quantiles
 
-from bench.loads.dnsperf import Answered
 from bench.measure.running import Round
 
 _NAMES = {"nsd": "NSD", "knot": "Knot", "bind": "BIND", "powerdns": "PowerDNS"}
@@ -44,7 +43,7 @@ class Section:
     def with_samples(self, samples: Mapping[str, Sequence[float]]) -> "Section":
         """Return a copy with one more figure per list of samples: its median, with its spread."""
         medians = {name: median(values) for name, values in samples.items()}
-        spreads = {name: found for name, values in samples.items() if (found := spread(values))}
+        spreads = {name: own for name, values in samples.items() if (own := spread(values))}
         return replace(
             self, figures={**self.figures, **medians}, spreads={**self.spreads, **spreads}
         )
@@ -65,19 +64,13 @@ def spread(samples: Sequence[float]) -> tuple[float, float] | None:
 
 def with_spread(samples: Sequence[float], digits: int = 2) -> str:
     """Format the median of the samples, followed by their spread in parentheses."""
-    middle, found = f"{median(samples):,.{digits}f}", spread(samples)
-    return f"{middle} ({found[0]:,.{digits}f} to {found[1]:,.{digits}f})" if found else middle
+    middle, half = f"{median(samples):,.{digits}f}", spread(samples)
+    return f"{middle} ({half[0]:,.{digits}f} to {half[1]:,.{digits}f})" if half else middle
 
 
 def ratio_digits(ratio: float) -> int:
     """Return the decimals to print for a ratio, so that a small one does not appear as zero."""
     return 3 if ratio < 0.1 else 2
-
-
-def relative(samples: Sequence[float], baseline: Sequence[float]) -> list[float]:
-    """Divide each sample by the median of the baseline, for rounds that cannot be paired."""
-    middle = median(baseline)
-    return [one / middle for one in samples]
 
 
 def markdown_table(
@@ -104,11 +97,6 @@ def cpu_ratios(ours: Sequence[Round], theirs: Sequence[Round]) -> list[float]:
 def cpu_us(rounds: Sequence[Round]) -> float:
     """Return the median CPU time per query, in microseconds."""
     return median(one.cpu_us_per_query for one in rounds)
-
-
-def p99_us(rounds: Iterable[Answered]) -> list[float]:
-    """Return each round's 99th percentile of latency, in microseconds."""
-    return [one.p99_seconds * 1e6 for one in rounds]
 
 
 def table(rounds: Mapping[str, Sequence[Round]], subjects: Sequence[str]) -> list[str]:

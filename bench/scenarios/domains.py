@@ -1,4 +1,4 @@
-"""Measures CPU per query, startup time and memory with 100,000 filtered domains."""
+"""Measures CPU per query, startup time and memory with many filtered domains."""
 
 from collections.abc import Mapping
 from dataclasses import replace
@@ -14,11 +14,12 @@ from bench.measure.rounds import measured
 from bench.measure.running import Running, started, workplace
 from bench.report.tables import Headline, Section, compared, display, markdown_table
 from bench.servers import OTHERS, RRDNS
-from bench.servers.rrdns import NATIVE, PYTHON
+from bench.servers.rrdns import BASELINE, NATIVE, PYTHON
 from bench.servers.world import Job
 
-DOMAINS = 100_000
+DOMAINS = 50_000  # with twice as many, the other servers take over four minutes to start
 _SUBJECTS = (NATIVE, PYTHON)
+_OURS = (*_SUBJECTS, BASELINE)
 _MEGABYTE = 1e6
 
 
@@ -39,15 +40,22 @@ def many_domains(options: Options) -> list[Section]:
         lines = footprint(up, sizes, resident)
     method = "MX queries over UDP for random domains, at full load."
     cost = compared("domains", f"{count:,} domains", rounds, _SUBJECTS, method)
-    cells = {display(name): f"{starts[name]:.1f} s, {sizes[name]:.0f} MB" for name in starts}
     return [
         replace(
             cost,
             lines=[*cost.lines, "", *lines],
             figures={**cost.figures, **beside_the_best(starts, sizes)},
-            headlines=[Headline(f"Startup time and memory with {count:,} domains", cells)],
+            headlines=[footprint_headline(f"{count:,} domains", starts, sizes)],
         )
     ]
+
+
+def footprint_headline(
+    what: str, starts: Mapping[str, float], sizes: Mapping[str, float]
+) -> Headline:
+    """Return the summary's row of startup seconds and megabytes, which are given by server."""
+    cells = {display(name): f"{starts[name]:.1f} s, {sizes[name]:.0f} MB" for name in starts}
+    return Headline(f"Startup time and memory with {what}", cells)
 
 
 def footprint(
@@ -70,12 +78,11 @@ def footprint(
 
 
 def beside_the_best(starts: Mapping[str, float], sizes: Mapping[str, float]) -> dict[str, float]:
-    """Return rrdns's startup time, and its startup and memory ratios to the best other server."""
+    """Return rrdns's ratios of startup time and memory to the best other server."""
     figures: dict[str, float] = {}
     if NATIVE in starts:
-        figures["start_seconds"] = starts[NATIVE]
         for name, values in (("start", starts), ("memory", sizes)):
-            others = [value for server, value in values.items() if server not in _SUBJECTS]
+            others = [value for server, value in values.items() if server not in _OURS]
             if others:
                 figures[name] = values[NATIVE] / min(others)
     return figures

@@ -1,14 +1,16 @@
 """PowerDNS: the hosts are LUA records that check their addresses with ifportup."""
 
+from collections.abc import Sequence
 from pathlib import Path
 
 from bench.servers.world import DOMAIN, HOSTS, ZONE, Job, Server, installed
 
 
-def ifportup(addresses: tuple[str, ...], port: int) -> str:
+def ifportup(addresses: Sequence[str], port: int, timeout_seconds: int = 2) -> str:
     """Return the LUA record's expression: all of the addresses that accept a connection."""
     listed = ", ".join(f"'{address}'" for address in addresses)
-    return f"ifportup({port}, {{{listed}}}, {{selector='all', backupSelector='all'}})"
+    options = f"selector='all', backupSelector='all', timeout='{timeout_seconds}'"
+    return f"ifportup({port}, {{{listed}}}, {{{options}}})"
 
 
 def write(program: str, job: Job) -> list[str]:
@@ -30,11 +32,14 @@ def write(program: str, job: Job) -> list[str]:
 
 
 def settings(directory: Path, port: int, workers: int, more: str = "") -> str:
-    """Return the text of pdns.conf; `more` are further lines."""
+    """Return the text of pdns.conf; `more` are further lines.
+
+    A shared Lua state is PowerDNS's faster mode: otherwise it creates one for each query.
+    """
     return f"""\
 launch=bind
 bind-config={directory}/named.conf
-enable-lua-records=yes
+enable-lua-records=shared
 local-address=127.0.0.1
 local-port={port}
 socket-dir={directory}

@@ -2,15 +2,20 @@
 
 import importlib.util
 import sys
-from collections.abc import Callable
+from functools import partial
+from pathlib import Path
 from typing import Any
 
 from bench.servers.world import PREFERENCES, PRIMARIES, SECONDARIES, Job, Server
 
-NATIVE, PYTHON = "rrdns", "rrdns-python"
+NATIVE, PYTHON, BASELINE = "rrdns", "rrdns-python", "baseline"
 _EXTENSIONS = ("rrdns.executor._native", "rrdns.server._loop")
-NO_LIMIT = "responses_per_second: 0"
 NO_PROBES = "check: none"
+
+
+def executable() -> str:
+    """Return the path of the `rrdns` command that is installed beside this Python."""
+    return str(Path(sys.executable).with_name("rrdns"))
 
 
 def native_is_built() -> bool:
@@ -26,24 +31,19 @@ def write(
     job: Job,
     *,
     executor: str,
-    http: str = "null",
-    limits: str = NO_LIMIT,
     health: str = NO_PROBES,
     nodes: str | None = None,
     hosts: str = "",
     profiles: str = "",
     domains: str = "",
     state: str = "null",
-    audit: str = "{}",
     dnssec: bool = False,
-    transfers: str = "{}",
 ) -> list[str]:
     """Write rrdns's configuration, and return its command line.
 
-    `http`, `audit` and `transfers` are the YAML values of those keys, and `state` is the state
-    directory. `limits` and `health` are the contents of those mappings, without braces. `nodes`
-    replaces the default nodes. `hosts`, `profiles` and `domains` are additional YAML lines. With
-    `dnssec`, the zone and the domains are signed.
+    `health` is the content of that mapping, without braces, and `state` is the state directory.
+    `nodes` replaces the default nodes. `hosts`, `profiles` and `domains` are additional YAML lines.
+    With `dnssec`, the zone and the domains are signed.
     """
     signed = str(dnssec).lower()
     if nodes is None:
@@ -60,15 +60,13 @@ def write(
     (job.directory / "rrdns.yaml").write_text(f"""\
 server:
   listen: ["127.0.0.1:{job.port}"]
-  http: {http}
+  http: null
   control: {job.directory}/rrdns.sock
   state_directory: {state}
   udp_workers: {job.workers}
   executor: {executor}
-limits: {{{limits}}}
+limits: {{responses_per_second: 0}}
 health: {{{health}}}
-audit: {audit}
-transfers: {transfers}
 nodes:
 {nodes}zones:
   example.com:
@@ -86,7 +84,7 @@ nodes:
 {profiles}domains:
   - {{profile: default, file: domains.txt}}
 {domains}""")
-    return [program, "-m", "rrdns", "-c", str(job.directory / "rrdns.yaml"), "serve"]
+    return [program, "-c", str(job.directory / "rrdns.yaml"), "serve"]
 
 
 def variant(name: str, executor: str, *, answers: bool = True, **settings: Any) -> Server:
@@ -96,9 +94,6 @@ def variant(name: str, executor: str, *, answers: bool = True, **settings: Any) 
     """
 
     def find() -> str | None:
-        return sys.executable if executor == "python" or native_is_built() else None
+        return executable() if executor == "python" or native_is_built() else None
 
-    write_variant: Callable[[str, Job], list[str]] = lambda program, job: write(  # noqa: E731
-        program, job, executor=executor, **settings
-    )
-    return Server(name, find, write_variant, answers)
+    return Server(name, find, partial(write, executor=executor, **settings), answers)

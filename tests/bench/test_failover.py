@@ -1,189 +1,146 @@
 """The failover benchmark: its trials, the servers' configurations, and its tables."""
 
-import json
+import itertools
 import math
 import time
-from pathlib import Path
-from typing import Any
+from types import SimpleNamespace
 
 import pytest
 
-from bench.failover import together, watching
-from bench.failover.contestants import CONTESTANTS, Contestant
-from bench.failover.events import Kind, addresses
-from bench.failover.run import read, section, shown
-from bench.failover.watching import Asker, Plan, Seen, watch
+from bench.failover import watching
+from bench.failover.contestants import contestants
+from bench.failover.events import Kind, failing_addresses, healthy_addresses
+from bench.failover.run import Trial
+from bench.failover.tables import section
+from bench.failover.watching import Plan, Seen, watch
 from bench.report.goals import Verdict, outcomes
 from rrdns.config.files.loader import load
 from rrdns.model.index import targets_of
 
+NEVER = math.inf
+
 
 class Node:
-    """A fake node that fails and recovers immediately, and counts its failures."""
+    """A fake node that is checked all the time, and fails and recovers immediately."""
 
-    def __init__(self) -> None:
+    def __init__(self, address):
+        self.address, self.up = address, True
+        self.checked = self.failed = None
+
+    def check_times(self, *, transactions):
+        self.checked = time.monotonic()
+        return [self.checked]
+
+    def fail(self):
+        self.up, self.failed = False, time.monotonic()
+
+    def recover(self):
         self.up = True
-        self.failures = 0
-
-    def fail(self) -> None:
-        self.up = False
-        self.failures += 1
-
-    def recover(self) -> None:
-        self.up = True
 
 
-class Witness(Asker):
-    """A fake DNS client; `sees` and `forgives` say if its server detects failure and recovery."""
+class Witness:
+    """A fake DNS client; `sees` says whether its server detects failures."""
 
-    def __init__(self, node: Node, *, sees: bool = True, forgives: bool = True) -> None:
-        super().__init__(9, Kind.DEATH, "127.0.0.1")
-        self._node, self._sees, self._forgives = node, sees, forgives
+    def __init__(self, nodes, *, sees=True):
+        self._nodes, self._sees = nodes, sees
 
-    async def answers(self) -> bool | None:
-        if self._node.up:
-            return self._forgives or not self._node.failures
-        return not self._sees
+    async def presence(self, addresses):
+        return {node.address: node.up or not self._sees for node in self._nodes}
 
 
 @pytest.fixture(autouse=True)
-def _hurry(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(watching, "_PAUSE_SECONDS", (0.0, 0.0))
+def _hurry(monkeypatch):
+    monkeypatch.setattr(watching, "_STAGGER_SECONDS", 0.0)
     monkeypatch.setattr(watching, "_POLL_SECONDS", 0.001)
 
 
-async def _watch(asker: Asker, node: Any, repeats: int = 3, seconds: float = 60.0) -> Seen:
-    plan = Plan(0.05, repeats, 0.0, time.monotonic() + seconds)
-    try:
-        return await watch(asker, node, plan, seed=1)
-    finally:
-        asker.close()
-
-
-async def test_each_failure_and_each_return_is_timed() -> None:
-    node = Node()
-    seen = await _watch(Witness(node), node)
-    assert node.failures == 3
+async def test_the_nodes_fail_at_spaced_points_after_a_check_and_each_change_is_timed():
+    nodes = [Node(address) for address in "abc"]
+    seen = await watch(Witness(nodes), nodes, Plan(600, 0, interval_seconds=0.06))
+    assert all(node.failed - node.checked > n * 0.02 - 0.001 for n, node in enumerate(nodes))
     assert len(seen.out) == len(seen.back) == 3
-    assert all(one is not None and one < 0.05 for one in seen.out + seen.back)
+    assert all(map(math.isfinite, seen.out + seen.back))
 
 
-async def test_no_failure_begins_after_its_time_but_the_first() -> None:
-    node = Node()
-    assert len((await _watch(Witness(node), node, seconds=-1.0)).out) == 1
+async def test_an_undetected_failure_has_no_recovery():
+    nodes = [Node("a")]
+    assert await watch(Witness(nodes, sees=False), nodes, Plan(0.01, 0, 0)) == Seen([NEVER], [])
 
 
-async def test_an_undetected_failure_is_not_repeated_and_has_no_recovery() -> None:
-    node = Node()
-    assert await _watch(Witness(node, sees=False), node) == Seen([None], [])
-    assert node.up
+async def test_a_node_that_does_not_come_back_is_given_up(monkeypatch):
+    node = Node("a")
+    # The recovery fails, and from then on the clock leaps by a minute at each reading.
+    leaps = itertools.count(time.monotonic(), 60)
+    clock = SimpleNamespace(monotonic=lambda: next(leaps))
+    node.recover = lambda: monkeypatch.setattr(watching, "time", clock)
+    seen = await watch(Witness([node]), [node], Plan(600, 0, 0))
+    assert seen.back == [NEVER]
 
 
-async def test_a_node_that_does_not_come_back_is_given_up() -> None:
-    node = Node()
-    seen = await _watch(Witness(node, forgives=False), node)
-    assert len(seen.out) == 1
-    assert seen.back == [None]
+def test_every_server_has_nodes_of_its_own():
+    addresses = [
+        address
+        for server in range(10)
+        for own in (healthy_addresses(server, 6), *(failing_addresses(server, k, 6) for k in Kind))
+        for address in own
+    ]
+    assert len(set(addresses)) == 10 * 6 * 6
 
 
-def test_every_server_has_nodes_of_its_own() -> None:
-    found = [one for number in range(5) for own in addresses(number).values() for one in set(own)]
-    fails = [own[0] for number in range(5) for own in addresses(number).values()]
-    assert len(set(fails)) == 20
-    assert len(set(found)) == 20 + 5 * 2
-
-
-@pytest.mark.parametrize("contestant", CONTESTANTS, ids=lambda one: str(one.name))
-def test_every_server_is_configured_with_all_nodes(tmp_path: Path, contestant: Contestant) -> None:
-    hosts = addresses(1)
+@pytest.mark.parametrize("contestant", contestants(), ids=lambda one: one.name)
+def test_every_server_is_configured_with_all_nodes(tmp_path, contestant):
+    hosts = {kind.value: failing_addresses(1, kind, 2) + healthy_addresses(1, 2) for kind in Kind}
     assert contestant.write("program", tmp_path, 5399, hosts)[0] == "program"
     text = "".join(path.read_text() for path in tmp_path.rglob("*") if path.is_file())
     assert "5399" in text
     assert all(address in text for own in hosts.values() for address in own)
-    assert all(kind.value in text for kind in Kind)
+    assert all(host in text for host in hosts)
+    if contestant.name.startswith("rrdns"):
+        assert len(targets_of(load(tmp_path / "rrdns.yaml").config)) == 12
 
 
-def test_cells_show_median_longest_and_number() -> None:
-    assert shown([1.0, 3.0, 2.0], 40.0) == "2.0 (3.0; 3)"
-    assert shown([1.0, None], 40.0) == "1.0 (1.0; 1), not within 40 s"
-    assert shown([None], 40.0) == "not within 40 s"
-    assert shown([], 40.0) == "-"
-
-
-def test_the_table_has_two_lines_a_failure_and_a_column_a_server() -> None:
-    printed = {
-        "rrdns": {"death": {"out": [1.0], "back": [3.0]}, "stop": {"out": [20.0], "back": [1.0]}},
-        "gdnsd": {"death": {"out": [None], "back": []}, "stop": {"out": [None], "back": []}},
+def _section():
+    times = {
+        "rrdns": [Seen([3.0, 2.0, 1.0], [3.0]), Seen([5.0, 4.0, 3.0], [1.0])],
+        "rrdns, 1 s": [Seen([1.0, 0.5, 0.1], [1.0]), Seen([2.2, 1.8, 1.2], [1.0])],
+        "gdnsd": [Seen([NEVER] * 3), Seen([NEVER] * 3)],
+        "PowerDNS": [Seen([5.0, 4.0, 2.0], [2.0]), Seen([NEVER, 5.0, 4.0])],
+        "PowerDNS, 1 s": [Seen([1.0, 0.5, 0.1], [1.0]), Seen([2.0, 1.5, 1.0], [1.0])],
     }
-    made = section(read(json.dumps(printed)), 40.0)
-    table = [line for line in made.lines if line.startswith("| ")]
-    assert table == [
-        "| event | rrdns | gdnsd |",
-        "| dead node (refuses connections): removed | 1.0 (1.0; 1) | not within 40 s |",
-        "| restored after recovery | 3.0 (3.0; 1) | - |",
-        "| hung node (accepts connections, never greets): removed | 20.0 (20.0; 1)"
-        " | not within 40 s |",
-        "| restored after recovery | 1.0 (1.0; 1) | - |",
-    ]
-    assert made.figures == {
-        "out/death/rrdns": 1.0,
-        "back/death/rrdns": 3.0,
-        "out/stop/rrdns": 20.0,
-        "back/stop/rrdns": 1.0,
-        "out/death/gdnsd": math.inf,
-        "out/stop/gdnsd": math.inf,
-    }
+    by_kind = {name: dict(zip(Kind, own, strict=False)) for name, own in times.items()}
+    return section(by_kind, Trial(patience=40, repeats=3, kinds=("death", "silence")))
 
 
-def test_one_trial_that_times_out_misses_the_goal() -> None:
-    (outcome,) = outcomes([section({"rrdns": {Kind.DEATH: Seen([1.0, None])}}, 40.0)])
-    assert outcome.verdict is Verdict.MISSED
-    assert outcome.goal.shown(outcome.value) == "timed out"
-
-
-def test_the_summary_gives_default_and_tuned_times_and_mentions_the_ttl() -> None:
-    found = {
-        "rrdns": {Kind.DEATH: Seen([1.0, 3.0, 2.0])},
-        "gdnsd": {Kind.DEATH: Seen([None])},
-        "gdnsd, 3 s": {Kind.DEATH: Seen([5.0, 6.0, None])},
-        "PowerDNS": {Kind.DEATH: Seen([None])},
-        "PowerDNS, 1 s": {Kind.DEATH: Seen([1.0, None])},
-    }
-    (row,) = section(found, 40.0).headlines
-    assert row.cells == {
-        "rrdns": "2.0 s",
-        "gdnsd": "not within 40 s; tuned: 6.0 s",
-        "PowerDNS": "not within 40 s",
-    }
-    assert "3 trials" in row.note
-    assert "TTL" in row.note
-
-
-def test_a_cluster_is_compared_by_its_last_member() -> None:
-    out = [
-        {"alone": 2.0, "ns1": 1.0, "ns2": 1.0, "ns3": 1.25},
-        {"alone": 4.0, "ns1": 1.5, "ns2": 2.0, "ns3": 1.5},
-        {"alone": 1.0, "ns1": 3.0, "ns2": 3.0, "ns3": 3.0},
-    ]
-    cores = {"alone": 0.03, "ns1": 0.02, "ns2": 0.04, "ns3": 0.01}
-    seen = together.Seen(out, cores, 0.1, [0.2, 0.4], [0.001] * 99 + [0.5])
-    found = together.section(seen, together.Plan())
-    assert found.figures == {
-        "ratio": 1.0,
-        "apart": 0.5,
-        "core": 4.0,
-        "writes": 0.1,
-        "override": 0.4,
-        "p99": 500.0,
-    }
-    assert "| failover of the last cluster member, s | median 2.00, longest 3.00 |" in found.lines
-
-
-def test_the_configuration_of_the_comparison_is_valid(tmp_path: Path) -> None:
-    file = tmp_path / "rrdns.yaml"
-    file.write_text(
-        together.configuration(
-            tmp_path, 5399, 200, "cluster: {etcd: {endpoints: ['http://127.0.0.1:2379']}}\n"
-        )
+def test_cells_show_the_median_and_the_longest_time():
+    lines = _section().lines
+    assert (
+        "| silent node (drops all packets) | 4.0 (5.0) | 1.8 (2.2) | not within 40 s"
+        " | 5.0 (not within 40 s) | 1.5 (2.0) |"
+    ) in lines
+    assert (
+        "| silent node (drops all packets) | 1.0 (1.0) | 1.0 (1.0) | - | - | 1.0 (1.0) |" in lines
     )
-    assert len(targets_of(load(file).config)) == 200
+
+
+def test_each_rival_is_compared_with_the_rrdns_of_like_settings_by_the_worse_failure():
+    assert _section().figures == pytest.approx(
+        {"missed": 0, "gdnsd": 0, "PowerDNS": 0.75, "PowerDNS, 1 s": 1.2}
+    )
+
+
+def test_a_failure_that_rrdns_does_not_find_misses_the_goals():
+    times = {name: {Kind.DEATH: Seen([NEVER])} for name in ("rrdns", "gdnsd")}
+    ratio, missed = outcomes([section(times, Trial(kinds=("death",)))])
+    assert ratio.verdict is missed.verdict is Verdict.MISSED
+    assert ratio.goal.shown(ratio.value) == "timed out"
+
+
+def test_the_summary_gives_default_and_tuned_times_and_mentions_the_ttl():
+    dead, _ = _section().headlines
+    assert dead.cells == {
+        "rrdns": "2.0 s / 0.5 s",
+        "gdnsd": "not within 40 s",
+        "PowerDNS": "4.0 s / 0.5 s",
+    }
+    assert "3 nodes" in dead.note
+    assert "TTL" in dead.note

@@ -25,7 +25,7 @@ from bench.measure.cpu import (
 )
 from bench.measure.rounds import in_turn
 from bench.measure.running import Round
-from bench.report.tables import compared, cpu_ratios, relative, spread, table, with_spread
+from bench.report.tables import compared, cpu_ratios, spread, table, with_spread
 
 DNSPERF = """\
 DNS Performance Testing Tool
@@ -101,9 +101,9 @@ def test_the_tree_has_descendants_and_orphans_of_the_same_session() -> None:
     grandchild = Process(12, 11, 12, 4.0, 0.0)
     adopted = Process(13, 1, 10, 8.0, 0.0)
     stranger = Process(14, 1, 14, 16.0, 0.0)
-    found = tree([stranger, grandchild, adopted, child, root], 10)
-    assert found == [root, child, grandchild, adopted]
-    assert total_seconds(found) == 15.25
+    members = tree([stranger, grandchild, adopted, child, root], 10)
+    assert members == [root, child, grandchild, adopted]
+    assert total_seconds(members) == 15.25
 
 
 def test_time_of_a_child_that_ended_is_not_lost() -> None:
@@ -179,10 +179,6 @@ def test_the_spread_is_the_middle_half_of_at_least_five_samples() -> None:
     assert spread([1.0, 2.0, 3.0, 4.0]) is None
     assert with_spread([100.0, 2.0, 1.0, 4.0, 3.0], 1) == "3.0 (2.0 to 4.0)"
     assert with_spread([1.0, 2.0]) == "1.50"
-
-
-def test_unpaired_samples_are_divided_by_the_median_of_the_baseline() -> None:
-    assert relative([2.0, 6.0], [1.0, 2.0, 9.0]) == [1.0, 3.0]
 
 
 def test_a_missing_subject_has_no_column_and_no_figures() -> None:

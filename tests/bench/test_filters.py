@@ -5,7 +5,7 @@ from support.machines.programs import require_namespaces, require_program
 
 from bench.filters.inside import exclusion
 from bench.filters.mail import Outcome
-from bench.filters.results import QUICK, Plan, Presence, Result
+from bench.filters.results import QUICK, Plan, Presence, Result, Run
 from bench.filters.run import measure
 from bench.filters.servers import SERVERS
 from bench.filters.setups import SETUPS
@@ -70,25 +70,32 @@ def test_the_tables_count_by_server_and_list_the_excluded_setups():
         "disk-full": Result(WORKS.text, {"rrdns": out}, "the node should be broken"),
         "amavis": Result(excluded="amavisd is not installed"),
     }
-    made = section(results, Plan())
-    assert "| gdnsd | `tcp_connect` every 3 s | 0 of 1 | 0 of 1 |" in made.lines
-    assert "| rspamd is dead | deferred (451) | 3 s | 3 s | - |" in made.lines
-    assert any(line.endswith("filtered | - | **removed** | - |") for line in made.lines)
-    assert made.lines[-2:] == [
+    tables = section(Run(results), Plan())
+    assert "| gdnsd | `tcp_connect` every 3 s | 0 of 1 | 0 of 1 |" in tables.lines
+    assert "| rspamd is dead | deferred (451) | 3 s | 3 s | - |" in tables.lines
+    assert any(line.endswith("filtered | - | **removed** | - |") for line in tables.lines)
+    assert tables.lines[-2:] == [
         "- The queue's disk is full: the node should be broken.",
         "- After-queue amavis: amavisd is not installed.",
     ]
-    assert [(row.label, row.cells) for row in made.headlines] == [
+    assert (tables.figures["excluded"], tables.figures["wrongly"]) == (2, 1)
+    assert [(row.label, row.cells) for row in tables.headlines] == [
         ("Broken filter nodes removed from DNS, of 1", {"rrdns": "1 / 1", "gdnsd": "0"}),
         ("Working filter nodes wrongly removed, of 1", {"rrdns": "0 / 1", "gdnsd": "0"}),
     ]
 
 
+def test_a_run_on_an_overloaded_machine_says_so():
+    assert "overloaded, and stalled for 12 s" in section(Run({}, 12.0), Plan()).lines[0]
+    assert "overloaded" not in "".join(section(Run({}, 3.0), Plan()).lines)
+
+
+@pytest.mark.slow
 def test_a_short_run_with_real_nodes():
     for program in ("postfix", "rspamd", "gdnsd", "pdns_server", "nft", "unshare"):
         require_program(program)
     require_namespaces()
-    results = measure(QUICK)
+    results = measure(QUICK).results
     assert {name: (result.mail, result.excluded) for name, result in results.items()} == {
         "postfix-dead": ("connection refused", None),
         "table-partial": ("rejected (550)", None),

@@ -33,6 +33,7 @@ def test_a_crash_is_reported() -> None:
         isolated(lambda: os._exit(3), 60)
 
 
+@pytest.mark.slow
 def test_a_hung_scenario_is_killed_with_its_servers(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(isolation, "_CLEANUP_SECONDS", 0.1)
     reader, writer = os.pipe()
@@ -57,6 +58,7 @@ def test_a_run_continues_after_a_failure_and_can_be_rendered_and_resumed(
         require_program(name)
     scenarios = {"bad": lambda _: 1 / 0, "good": lambda _: [Section("good", "Good", ["text"])]}
     monkeypatch.setattr(program, "SCENARIOS", scenarios)
+    monkeypatch.setattr(program, "build", lambda name, *_: Path(name))
     # These would change the signal handlers, cores and environment of the test process.
     monkeypatch.setattr(program, "end_in_order", lambda: None)
     monkeypatch.setattr(program, "leave_the_servers_core", lambda: None)
@@ -77,3 +79,7 @@ def test_a_run_continues_after_a_failure_and_can_be_rendered_and_resumed(
     assert [one.key for one in load(tmp_path / "results.json").sections] == ["good", "fixed"]
     assert "was resumed" in results.read_text()
     assert "incomplete" not in results.read_text()
+
+    scenarios["good"] = lambda _: [Section("good", "Better", ["text"])]
+    assert program.main([*arguments, "--resume", "--scenario", "good"]) == 0
+    assert [one.title for one in load(tmp_path / "results.json").sections] == ["Better", "Fixed"]

@@ -27,9 +27,13 @@ MIX = Section(
     "mix",
     "UDP, at full load",
     ["| a |"],
-    {"rrdns/gdnsd": 1.01, "rrdns/nsd": 0.9, "rrdns/knot": 0.5, "rrdns/powerdns": 0.5},
+    {"rrdns/gdnsd": 1.01, "rrdns/nsd": 0.9, "rrdns/powerdns": 0.5},
     {"rrdns": 3.0, "nsd": 4.0},
     {"rrdns/gdnsd": (0.97, 1.04), "rrdns/nsd": (0.86, 0.95)},
+)
+OTHERS = (
+    Section("closed", "Closed", ["c"], {"rrdns/gdnsd": 1.1}, spreads={"rrdns/gdnsd": (1.05, 1.2)}),
+    Section("domains", "Domains", ["d"], {"start": 0.5, "memory": 1.5}),
 )
 FILTERS = Section(
     "filters", "Filters", ["| b |"], headlines=[Headline("Removed", {"rrdns": "2 of 2"}, "A note.")]
@@ -50,10 +54,10 @@ def _parts(report: Report) -> dict[str, str]:
 @pytest.mark.parametrize(
     ("key", "name", "samples", "verdict"),
     [
-        ("publish", "verdict_ms", [1.0, 1.5, 2.0, 3.0, 4.0], Verdict.MET),
-        ("publish", "verdict_ms", [1.4, 1.9, 2.2, 2.5, 4.9], Verdict.ON_A_PAR),
-        ("publish", "verdict_ms", [0.1, 2.1, 2.2, 2.5, 4.9], Verdict.MISSED),
-        ("publish", "verdict_ms", [1.0, 2.1, 2.2], Verdict.MISSED),
+        ("growth", "cpu", [6, 9, 12, 18, 24], Verdict.MET),
+        ("growth", "cpu", [8, 11, 13, 15, 29], Verdict.ON_A_PAR),
+        ("growth", "cpu", [1, 12.5, 13, 15, 29], Verdict.MISSED),
+        ("growth", "cpu", [6, 12.5, 13], Verdict.MISSED),
         ("loops", "ratio", [1.8], Verdict.MET),
         ("loops", "ratio", [1.4, 1.5, 1.6, 1.75, 1.8], Verdict.ON_A_PAR),
         ("loops", "ratio", [1.4, 1.5, 1.6, 1.65, 1.8], Verdict.MISSED),
@@ -81,23 +85,28 @@ def test_goals_are_unique_and_every_explanation_belongs_to_one() -> None:
     assert set(EXPLANATIONS) <= figures
 
 
+def test_no_goal_is_a_time_which_would_hold_only_for_one_processor() -> None:
+    assert {goal.unit for goal in GOALS} <= {"", "%", " MB"}
+
+
 def test_the_report_opens_with_the_summary_and_lists_each_goal_under_its_verdict() -> None:
-    parts = _parts(_report(MIX, FILTERS))
+    parts = _parts(_report(MIX, FILTERS, *OTHERS))
     assert list(parts) == [
         *("# Benchmark results", "Summary", "Conditions"),
         *("Goals missed", "Goals on a par", "Goals met", MIX.title, "Filters"),
+        *("Closed", "Domains"),
     ]
     assert "Goals: 1 met, 1 on a par, 2 missed." in parts["Conditions"]
     assert "| CPU ratio to gdnsd | at most 1.00 | 1.01 (0.97 to 1.04) |" in parts["Goals on a par"]
-    assert "(#udp-at-full-load) | CPU ratio to Knot: at most 0.92 |" in parts["Goals met"]
+    assert "fastest other server | at most 1.00 | 0.50 |" in parts["Goals met"]
 
 
 def test_a_missed_goal_shows_its_explanation_or_that_it_has_none() -> None:
-    nsd, powerdns = _parts(_report(MIX))["Goals missed"].strip().splitlines()
-    assert "CPU ratio to NSD: **0.90 (0.86 to 0.95)**, goal at most 0.85." in nsd
-    assert nsd.endswith(EXPLANATIONS["mix.rrdns/nsd"])
-    assert powerdns.endswith(UNEXPLAINED)
-    assert unexplained(_report(MIX)) == ["mix.rrdns/powerdns"]
+    cpu, memory = _parts(_report(*OTHERS))["Goals missed"].strip().splitlines()
+    assert "CPU ratio to gdnsd: **1.10 (1.05 to 1.20)**, goal at most 1.00." in cpu
+    assert cpu.endswith(EXPLANATIONS["closed.rrdns/gdnsd"])
+    assert memory.endswith(UNEXPLAINED)
+    assert unexplained(_report(*OTHERS)) == ["domains.memory"]
 
 
 def test_the_summary_starts_with_the_filters_and_numbers_its_notes() -> None:
@@ -147,7 +156,7 @@ def test_a_quick_run_says_so_and_a_report_has_no_empty_tables() -> None:
 
 
 def test_a_saved_report_renders_the_same_text(tmp_path: Path) -> None:
-    report = _report(MIX, FILTERS, Section("attacks", "T", ["x"], {"out": float("inf")}))
+    report = _report(MIX, FILTERS, Section("failover", "T", ["x"], {"gdnsd": float("inf")}))
     report.unfinished["tcp"] = "timed out"
     save(report, tmp_path / "results.json")
     assert _parts(load(tmp_path / "results.json")) == _parts(report)

@@ -10,6 +10,7 @@ from pathlib import Path
 from urllib.error import HTTPError
 
 import pytest
+from support.machines import unread
 from support.machines.ports import free_port
 from support.machines.processes import background
 from support.machines.programs import require_compiler
@@ -17,8 +18,6 @@ from support.servers.control import Control
 from support.servers.serving import RRDNS, configuration, fetch, nodes_at, rrdns, serving
 from support.waiting import wait_until
 from support.wire.asking import Dig
-
-from bench.loads import unread
 
 NODES = {"server1": "127.0.35.1", "server2": "127.0.35.2"}
 # A preloaded C library that blocks disk writes while the file HANG exists, and blocks the main

@@ -8,10 +8,9 @@ from support.machines.ports import free_port
 from support.machines.processes import background
 from support.servers.control import Control
 from support.servers.serving import configuration, nodes_at, rrdns, serving
+from support.smtp import hostile
 from support.waiting import wait_until
 from support.wire.asking import Dig
-
-from bench.loads import hostile
 
 NODES = {"server1": "127.0.39.1", "server2": "127.0.39.2", "hostile": "127.0.39.3"}
 

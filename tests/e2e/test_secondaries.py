@@ -15,10 +15,9 @@ from support.machines.ports import free_port
 from support.machines.processes import Background
 from support.machines.programs import require_program
 from support.servers.secondaries import Place, Secondaries
+from support.servers.secondary_files import KINDS
 from support.servers.serving import RRDNS, nodes_at, rrdns, start_node
 from support.waiting import wait_until
-
-from bench.servers.secondaries import KINDS
 
 SECRET = "MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY="
 PRIMARY = "127.0.0.1"

@@ -19,9 +19,8 @@ from support.machines.processes import Background, background
 from support.servers.control import Control
 from support.servers.serving import configuration, fetch, nodes_at, serving
 from support.waiting import wait_until
+from support.wire import attacking
 from support.wire.asking import Dig
-
-from bench.loads import attacking
 
 NODES = {f"server{number}": f"127.0.38.{number}" for number in (1, 2, 3)}
 ALL = set(NODES.values())

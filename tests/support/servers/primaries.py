@@ -6,10 +6,10 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 
-from bench.servers import shipped
-from bench.servers.secondaries import PDNS_SCHEMA
 from support.machines.processes import Background, background
 from support.machines.programs import require_program
+from support.servers import shipped
+from support.servers.secondary_files import PDNS_SCHEMA
 
 SHIPPED = Path(__file__).parents[3] / "config/primaries"
 

@@ -7,17 +7,15 @@ import dns.exception
 import dns.message
 import dns.query
 
-from bench.servers import secondaries
-from bench.servers.secondaries import KINDS
 from rrdns.model.names import from_text
 from support.machines.processes import Background
-from support.machines.programs import require_program
+from support.servers import secondary_files
 from support.wire.queries import make_query
 
 _AT_ONCE = 20
 
 
-class Place(secondaries.Place):
+class Place(secondary_files.Place):
     """The address of a secondary, with methods to query it."""
 
     def ask(self, name: str, rrtype: str) -> set[str]:
@@ -71,8 +69,7 @@ class Secondaries:
         self.places = places
         self._commands = {}
         for kind, place in places.items():
-            require_program(KINDS[kind][0])
-            self._commands[kind] = secondaries.command(kind, place) or []
+            self._commands[kind] = secondary_files.command(kind, place)
         self._running: dict[str, Background] = {}
 
     def start(self, kind: str) -> None:

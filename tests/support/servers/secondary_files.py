@@ -1,14 +1,14 @@
-"""Runs Knot, BIND, NSD and PowerDNS as secondaries, with the configurations that rrdns ships."""
+"""Writes the files of Knot, BIND, NSD and PowerDNS as secondaries, from the shipped examples."""
 
 import subprocess
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
-from bench.servers import shipped
-from bench.servers.world import installed
+from support.machines.programs import require_program
+from support.servers import shipped
 
-SHIPPED = Path(__file__).parents[2] / "config/secondaries"
+SHIPPED = Path(__file__).parents[3] / "config/secondaries"
 PDNS_SCHEMA = Path("/usr/share/pdns-backend-sqlite3/schema/schema.sqlite3.sql")
 
 
@@ -80,8 +80,7 @@ KINDS: Mapping[str, tuple[str, Callable[[Place], list[str]]]] = {
 }
 
 
-def command(kind: str, place: Place) -> list[str] | None:
-    """Write a secondary's files and return its command line, or None if it is not installed."""
+def command(kind: str, place: Place) -> list[str]:
+    """Write a secondary's files and return its command line."""
     name, write = KINDS[kind]
-    program = installed(name)()
-    return None if program is None else [program, *write(place)]
+    return [require_program(name), *write(place)]

@@ -75,7 +75,8 @@ async def main(place: str) -> None:
             writer.transport.abort()
 
     server = await asyncio.start_server(serve, address, int(port))
-    print("serving", flush=True)
+    sys.stdout.write("serving\n")
+    sys.stdout.flush()
     await server.serve_forever()
 
 
