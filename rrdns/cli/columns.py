@@ -6,7 +6,7 @@ from typing import Any
 from rich.table import Table
 from rich.text import Text
 
-from rrdns.model.settings import Endpoint
+from rrdns.model.endpoints import Endpoint
 
 _COLOURS = {"same": "green", "differs": "red", "silent": "red"}
 

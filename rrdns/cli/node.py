@@ -19,8 +19,8 @@ from rrdns.config.document import Scalar
 from rrdns.config.scalars import DAY_SECONDS, duration_text
 from rrdns.config.scalars import duration as read_duration
 from rrdns.model.abridged import abridged
+from rrdns.model.endpoints import Endpoint
 from rrdns.model.errors import RefusedError, RrdnsError
-from rrdns.model.settings import Endpoint
 from rrdns.model.similar_names import near_names
 from rrdns.web.words import age_text
 

@@ -12,7 +12,7 @@ from rich.text import Text
 
 from rrdns.cli.columns import others_table, plain_table
 from rrdns.cli.terminal import for_colours
-from rrdns.model.settings import Endpoint
+from rrdns.model.endpoints import Endpoint
 from rrdns.web.concerns import ADVICE, Level
 from rrdns.web.headline import headline
 from rrdns.web.words import (

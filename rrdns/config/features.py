@@ -13,14 +13,15 @@ from rrdns.config.schema import RootModel
 from rrdns.config.sources import SourceFile
 from rrdns.config.zones import BuiltContents
 from rrdns.features.alerts.model import AlertSettings
+from rrdns.features.cluster.model import ClusterSettings
 from rrdns.features.dane.schema import CertificateFile, KeyDigest
+from rrdns.features.dnssec.model import DnssecSettings
 from rrdns.features.mta_sts.model import MtaSts
 from rrdns.features.primaries.model import PrimarySettings
 from rrdns.features.secondaries.model import Transfers, TsigKey
 from rrdns.features.whole_zones.model import FindFiles, HostedZones, PreviousLoad
 from rrdns.model.errors import Problem
 from rrdns.model.names import Name
-from rrdns.model.settings import ClusterSettings, DnssecSettings
 from rrdns.model.sources import Source
 from rrdns.model.zones import Profile
 

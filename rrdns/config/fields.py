@@ -7,7 +7,7 @@ from rrdns.config import scalars
 from rrdns.config.document import InvalidValue
 from rrdns.config.scalars import DAY_SECONDS
 from rrdns.config.schema_reader import BeforeValidator, PlainValidator, Read, reshapes
-from rrdns.model.settings import Endpoint
+from rrdns.model.endpoints import Endpoint
 from rrdns.model.zones import MAX_TTL_SECONDS
 
 

@@ -3,7 +3,7 @@
 from collections.abc import Iterable, Sequence
 
 from rrdns.config.report import Report
-from rrdns.model.settings import Endpoint
+from rrdns.model.endpoints import Endpoint
 
 
 def check_overlaps(report: Report, listen: Sequence[Endpoint], http: Endpoint | None) -> None:

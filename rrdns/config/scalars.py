@@ -11,8 +11,8 @@ from typing import Any
 from rrdns.config.document import InvalidValue, Scalar, Tree
 from rrdns.config.schema_reader import JsonSchema, accepts
 from rrdns.config.yaml_hints import lone_address
+from rrdns.model.endpoints import Endpoint
 from rrdns.model.hosts import MinHealthy
-from rrdns.model.settings import Endpoint
 from rrdns.model.targets import ALL, ANY, MAJORITY, Quorum
 from rrdns.model.texts import shortened
 

@@ -46,18 +46,20 @@ from rrdns.features.audit.schema import AuditModel
 from rrdns.features.cluster.schema import ClusterModel
 from rrdns.features.dane.schema import tlsa_item
 from rrdns.features.delegation.schema import MonitorModel
+from rrdns.features.dnssec.model import DnssecSettings
 from rrdns.features.peers.schema import PeersModel
 from rrdns.features.secondaries.schema import AcmeModel, PrimaryModel, TransfersModel
 from rrdns.features.whole_zones.schema import MX_OF_APEX, PARTS, RECORDS
 from rrdns.model import settings
+from rrdns.model.endpoints import Endpoint
 from rrdns.model.hosts import Host, MinHealthy, Policy
-from rrdns.model.settings import DEFAULT_CONTROL, DEFAULT_STATE_DIRECTORY, Endpoint
+from rrdns.model.settings import DEFAULT_CONTROL, DEFAULT_STATE_DIRECTORY
 from rrdns.model.targets import Check, Dane, ProbeSettings, ProxyProtocol
 
 DEFAULT_LISTEN = (Endpoint("0.0.0.0", 53, default=True), Endpoint("::", 53, default=True))  # noqa: S104
 _RECORD_TTL = 3600
 _LIMITS, _PROBE = settings.Limits(), ProbeSettings()
-_DNSSEC, _SOURCES = settings.DnssecSettings(), settings.SourceSettings()
+_DNSSEC, _SOURCES = DnssecSettings(), settings.SourceSettings()
 
 
 class LogModel(Model):

@@ -16,7 +16,7 @@ from collections.abc import Callable, Sequence
 from rrdns.dns.message import truncate
 from rrdns.dns.query import HEADER_BYTES, Query, question_end, scan
 from rrdns.executor.rate_limit_keys import RateLimitKeys
-from rrdns.features.secondaries.model import Network
+from rrdns.model.endpoints import Network
 from rrdns.model.rrtypes import NOERROR, NXDOMAIN
 from rrdns.table.table import Table
 

@@ -13,10 +13,21 @@ by their names:
 from collections.abc import Callable
 from importlib import import_module
 from types import ModuleType
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING, Generic, NamedTuple, TypeVar
 
 if TYPE_CHECKING:
     from rrdns.model.settings import Config
+
+ComponentType = TypeVar("ComponentType")
+
+
+class Handle(str, Generic[ComponentType]):
+    """A feature's package name, which also gives the type checker the class of its component.
+
+    A feature that other code calls defines its handle as `COMPONENT` in its `__init__.py`.
+    """
+
+    __slots__ = ()
 
 
 class Feature(NamedTuple):

@@ -8,34 +8,27 @@ import ipaddress
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from functools import cached_property
-from typing import NamedTuple
 
 from rrdns.features.alerts.model import AlertSettings
+from rrdns.features.audit.model import AuditSettings
+from rrdns.features.cluster.model import ClusterSettings
 from rrdns.features.delegation.model import MonitorSettings
+from rrdns.features.dnssec.model import DnssecSettings
 from rrdns.features.mta_sts.model import MtaSts
 from rrdns.features.primaries.model import PrimarySettings
-from rrdns.features.secondaries.model import Network, Transfers
+from rrdns.features.secondaries.model import Transfers
+from rrdns.model.endpoints import Endpoint as Endpoint
+from rrdns.model.endpoints import Network
 from rrdns.model.hosts import Host, Node
 from rrdns.model.names import Name
 from rrdns.model.sources import Source
-from rrdns.model.targets import MAJORITY, ProbeSettings, Quorum, endpoint_text
+from rrdns.model.targets import ProbeSettings
 from rrdns.model.zone_map import count_whole, origins, own_zones
 from rrdns.model.zones import Profile, Zone
 
 DEFAULT_CONTROL = "/run/rrdns/control.sock"
 DEFAULT_STATE_DIRECTORY = "/var/lib/rrdns"
 _LOOPBACK = (ipaddress.IPv4Network("127.0.0.0/8"), ipaddress.IPv6Network("::1/128"))
-
-
-class Endpoint(NamedTuple):
-    """An address and port to listen on; `default` is true if it was not configured explicitly."""
-
-    address: str
-    port: int
-    default: bool = False
-
-    def __str__(self) -> str:
-        return endpoint_text(self.address, self.port)
 
 
 @dataclass(frozen=True, slots=True)
@@ -82,62 +75,6 @@ class Limits:
 
 
 @dataclass(frozen=True, slots=True)
-class AuditSettings:
-    """The section `audit`; paths are absolute.
-
-    Without a `resolver` the server runs no periodic audit. `domains_file` lists domains whose DNS
-    is hosted elsewhere.
-    """
-
-    resolver: Endpoint | None = None
-    interval_seconds: float = 86_400.0
-    queries_per_second: int = 10
-    spf_include: Name | None = None
-    exceptions_file: str | None = None
-    domains_file: str | None = None
-
-
-@dataclass(frozen=True, slots=True)
-class EtcdSettings:
-    """The configuration's `cluster.etcd`; paths are absolute, endpoints are URLs."""
-
-    endpoints: tuple[str, ...]
-    ca: str | None = None
-    certificate: str | None = None
-    key: str | None = None
-    username: str | None = None
-    password_file: str | None = None
-
-
-@dataclass(frozen=True, slots=True)
-class ClusterSettings:
-    """The section `cluster`; `name` defaults to the machine's host name.
-
-    `sends_alerts` is true if this server has a notification channel for alerts.
-    """
-
-    etcd: EtcdSettings
-    prefix: str = "/rrdns"
-    name: str | None = None
-    quorum: Quorum = MAJORITY
-    lease_seconds: int = 10
-    sends_alerts: bool = False
-
-
-@dataclass(frozen=True, slots=True)
-class DnssecSettings:
-    """The section `dnssec`; `keys` is the key directory, or None if there is none."""
-
-    keys: str | None = None
-    algorithm: str = "ecdsap256sha256"
-    validity_seconds: int = 14 * 86400
-    refresh_seconds: int = 7 * 86400
-    generate: bool = True
-    cds: bool = True
-    parent_resolver: Endpoint | None = None
-
-
-@dataclass(frozen=True, slots=True)
 class SourceSettings:
     """The section `sources`: `max_shrink` in percent, and whether to `keep` last good lists.
 
@@ -172,8 +109,8 @@ class Config:
     profiles: Mapping[str, Profile]
     domains: Mapping[Name, Profile]
     probe_defaults: ProbeSettings = field(default_factory=ProbeSettings)
-    audit: AuditSettings = AuditSettings()
-    dnssec: DnssecSettings = DnssecSettings()
+    audit: AuditSettings = field(default_factory=AuditSettings)
+    dnssec: DnssecSettings = field(default_factory=DnssecSettings)
     signed: frozenset[Name | str] = frozenset()
     sources: SourceSettings = SourceSettings()
     transfers: Transfers | None = None

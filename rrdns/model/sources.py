@@ -3,6 +3,9 @@
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
+# The name of the list that the API and `rrdns domain add` maintain.
+API = "api"
+
 
 @dataclass(frozen=True, slots=True)
 class Source:

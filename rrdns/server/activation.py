@@ -9,8 +9,8 @@ import socket
 from collections.abc import MutableMapping, Sequence
 from pathlib import Path
 
+from rrdns.model.endpoints import Endpoint
 from rrdns.model.errors import StartError
-from rrdns.model.settings import Endpoint
 from rrdns.model.targets import Family
 from rrdns.server.sockets import BoundSockets, bind_all, prepare_held
 

@@ -13,8 +13,8 @@ import socket
 from collections.abc import Sequence
 from dataclasses import dataclass
 
+from rrdns.model.endpoints import Endpoint
 from rrdns.model.errors import StartError
-from rrdns.model.settings import Endpoint
 from rrdns.model.targets import Family
 
 _log = logging.getLogger("rrdns.server")

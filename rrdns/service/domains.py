@@ -5,30 +5,27 @@ batched into one write and one publish.
 """
 
 import asyncio
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
-from typing import TYPE_CHECKING
+from typing import Protocol
 from weakref import ref
 
 from rrdns.config.lists.claims import Lists
 from rrdns.config.lists.domains import parse_texts
 from rrdns.config.lists.name_validation import ListChange, read_change
 from rrdns.config.lists.reserved_names import taken_by
-from rrdns.features.domain_sources.model import API
-from rrdns.features.primaries.model import HostedZoneState
+from rrdns.features.primaries.model import HostedZoneState, PrimarySource
 from rrdns.model.domain_changes import Changes
 from rrdns.model.domains import NO_DOMAINS, DomainMap
 from rrdns.model.errors import ConflictingChangeError, NoListError, NotSavedError
 from rrdns.model.names import Name
 from rrdns.model.settings import Config
+from rrdns.model.sources import API
 from rrdns.model.zones import Profile
 from rrdns.service.lists import DomainLists
 from rrdns.service.publisher import Publisher
 from rrdns.service.reloads import Reloads
 from rrdns.store.guard import UnreadableFileError
-
-if TYPE_CHECKING:
-    from rrdns.features.primaries.service import Primaries
 
 _NOT_KEPT = "this will not survive a restart: server.state_directory is not in use"
 
@@ -36,6 +33,22 @@ _NOT_KEPT = "this will not survive a restart: server.state_directory is not in u
 _MAX_REPORTED = 20
 # The source name that is shown for domains whose whole zone is loaded from a zone file.
 ZONE_FILES = "zone_files"
+
+
+class TransferredZones(Protocol):
+    """The component that receives zones from primaries."""
+
+    def feeds(self, config: Config) -> Mapping[Name, PrimarySource]:
+        """Return the source of each transferred zone."""
+        ...
+
+    def zone_state(self, config: Config, name: Name) -> HostedZoneState | None:
+        """Return the status of a hosted zone; None if there is no such zone."""
+        ...
+
+    async def accept(self, source: str) -> bool:
+        """Accept a catalog update that was held back; return whether there was one."""
+        ...
 
 
 @dataclass(slots=True)
@@ -53,13 +66,12 @@ class Domains:
         domain_lists: DomainLists,
         reloads: Reloads,
         publisher: Publisher,
-        primaries: "Primaries | None" = None,
     ) -> None:
         self._domain_lists = domain_lists
         self._reloads = reloads
         self._publisher = publisher
-        # The component that receives zones by transfer; set when the feature `primaries` is loaded.
-        self.primaries = primaries
+        # Set when the feature `primaries` is loaded.
+        self.primaries: TransferredZones | None = None
         self._waiting: list[_Request] = []
         # The cached result of `all`, together with the configuration and the lists that it was
         # computed from.
@@ -81,7 +93,7 @@ class Domains:
         domains, whole = DomainMap.of(config.domains), dict(config.whole_zones())
         if not whole:
             return domains, lists
-        feeds = {} if self.primaries is None else self.primaries.zones.feeds(config)
+        feeds = {} if self.primaries is None else self.primaries.feeds(config)
         found: dict[str, dict[Name, Profile]] = {}
         for name, profile in whole.items():
             source = feeds[name].name if name in feeds else ZONE_FILES
@@ -95,7 +107,7 @@ class Domains:
         if self.primaries is None:
             state = _state_of_zone_file(config, name)
         else:
-            state = self.primaries.zones.state(config, name)
+            state = self.primaries.zone_state(config, name)
         if state is None:
             return None
         known = self._reloads.known

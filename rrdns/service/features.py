@@ -6,9 +6,9 @@ from contextlib import AsyncExitStack
 from dataclasses import dataclass
 from os.path import lexists
 from pathlib import Path
-from typing import Any
+from typing import Any, cast, overload
 
-from rrdns.features import FEATURES, Feature
+from rrdns.features import FEATURES, ComponentType, Feature, Handle
 from rrdns.model.settings import Config
 from rrdns.process.threads import run_in_thread
 from rrdns.service.answers import Answers
@@ -116,35 +116,42 @@ class RunningFeatures:
         config = context.publisher.config
         for feature in FEATURES:
             if feature.is_used(config) or _has_state_file(feature, config):
-                self.create(feature.package)
+                self._create(feature)
 
     @property
     def components(self) -> tuple[Component, ...]:
         """The components of all loaded features; any thread may read this."""
         return self.early.components + self.late.components
 
-    def get(self, package: str) -> Any:
+    @overload
+    def get(self, handle: Handle[ComponentType]) -> ComponentType | None: ...
+    @overload
+    def get(self, handle: str) -> Any: ...
+    def get(self, handle: str) -> Any:
         """Return a feature's component, or None if the feature was never used."""
-        return self._loaded.get(package)
+        return self._loaded.get(handle)
 
-    def create(self, package: str) -> Any:
+    def create(self, handle: Handle[ComponentType]) -> ComponentType:
         """Return a feature's component, creating it if necessary; it starts with its group."""
-        if package not in self._loaded:
-            feature = _BY_PACKAGE[package]
+        self._create(_BY_PACKAGE[handle])
+        return cast("ComponentType", self._loaded[handle])
+
+    def _create(self, feature: Feature) -> None:
+        if feature.package not in self._loaded:
             create = getattr(feature.module(feature.entry), "create", None)
-            self._loaded[package] = component = None if create is None else create(self._context)
+            component = None if create is None else create(self._context)
+            self._loaded[feature.package] = component
             if component is not None:
                 (self.early if feature.starts_early else self.late).add(component)
-        return self._loaded[package]
 
     async def load_for(self, config: Config) -> None:
         """Load and start the new features of a configuration that is about to become active."""
         await self._load([feature for feature in FEATURES if feature.is_used(config)])
 
-    async def require(self, package: str) -> Any:
+    async def require(self, handle: Handle[ComponentType]) -> ComponentType:
         """Return a feature's component, for a command that works even if it is not configured."""
-        await self._load([_BY_PACKAGE[package]])
-        return self._loaded[package]
+        await self._load([_BY_PACKAGE[handle]])
+        return self.create(handle)
 
     async def _load(self, features: Iterable[Feature]) -> None:
         for feature in features:
@@ -152,7 +159,7 @@ class RunningFeatures:
                 # Import the feature in a thread, because an import would block the event loop for
                 # too long.
                 await run_in_thread(feature.module, feature.entry)
-                self.create(feature.package)
+                self._create(feature)
         await self.early.start_waiting()
         await self.late.start_waiting()
 

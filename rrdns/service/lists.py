@@ -19,13 +19,12 @@ from rrdns.config.lists.list_log import change_text, has_many_changes, read_list
 from rrdns.config.lists.name_validation import note_contested, read_texts
 from rrdns.config.lists.reserved_names import taken_by
 from rrdns.config.lists.shrinking import lost, why_held_back
-from rrdns.features.domain_sources.model import API
 from rrdns.model.domain_changes import Changes, rebased
 from rrdns.model.domains import NO_DOMAINS, DomainMap, have_same_blocks
 from rrdns.model.errors import ConfigError
 from rrdns.model.names import Name
 from rrdns.model.settings import Config
-from rrdns.model.sources import Source, SourceState
+from rrdns.model.sources import API, Source, SourceState
 from rrdns.process.threads import in_background
 from rrdns.service.component import Component
 from rrdns.service.first_fetch import FirstLists

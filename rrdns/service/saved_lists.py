@@ -10,11 +10,10 @@ from rrdns.config.files.loader import LoadResult
 from rrdns.config.lists.claims import Lists
 from rrdns.config.lists.domains import as_lines
 from rrdns.config.lists.list_log import change_text, digest_of, whole_text
-from rrdns.features.domain_sources.model import API
 from rrdns.model.domain_changes import Changes
 from rrdns.model.domains import DomainMap
 from rrdns.model.settings import Config
-from rrdns.model.sources import Source
+from rrdns.model.sources import API, Source
 from rrdns.process.threads import in_background
 from rrdns.store.guard import guard
 from rrdns.store.lists import ListFiles

@@ -18,8 +18,10 @@ from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from rrdns.config.files.loader import LoadResult
+from rrdns.features import acme, alerts, audit, cluster, dnssec, peers
 from rrdns.features.peers.model import PeerStatus
-from rrdns.model.settings import Config, Endpoint
+from rrdns.model.endpoints import Endpoint
+from rrdns.model.settings import Config
 from rrdns.model.state_files import StateFileProblem
 from rrdns.prober.spawn import CheckerProcess, spawn_checker
 from rrdns.process.descriptors import Capacity
@@ -277,38 +279,38 @@ class Service:
         done = await self.operator_overrides.override(request)
         if not done.changes:
             return done
-        member, peers = self.features.get("cluster"), self.features.get("peers")
+        member, monitor = self.features.get(cluster.COMPONENT), self.features.get(peers.COMPONENT)
         is_shared = member is not None and member.cluster is not None and done.not_shared is None
-        if is_shared:
+        if member is not None and is_shared:
             done = replace(done, warnings=(*done.warnings, *await member.missing()))
-        if peers is not None:
-            done = await peers.after(done, is_shared=is_shared)
+        if monitor is not None:
+            done = await monitor.after(done, is_shared=is_shared)
         elif not is_shared:
             done = replace(done, name_servers=name_servers(self.publisher.config))
         return done
 
     async def compare(self, servers: Sequence[Endpoint]) -> Sequence[PeerStatus]:
         """Compare answers with `servers`, or with the configured peers if none are given."""
-        peers = await self.features.require("peers")
-        return list(await peers.compare(servers))
+        component = await self.features.require(peers.COMPONENT)
+        return list(await component.compare(servers))
 
     async def drain(self, body: bytes) -> Mapping[str, Any]:
         """Start, end or check a drain on all servers; return the report."""
-        peers = await self.features.require("peers")
-        return dict(await peers.drains.run(body))
+        component = await self.features.require(peers.COMPONENT)
+        return dict(await component.drains.run(body))
 
     async def set_texts(self, host: str, texts: list[str], seconds: float) -> dict[str, list[str]]:
         """Serve ACME challenge TXT records for a host; return the servers that lack them.
 
         Raises RrdnsError.
         """
-        acme = await self.features.require("acme")
-        return dict(await acme.set_texts(host, texts, seconds))
+        component = await self.features.require(acme.COMPONENT)
+        return dict(await component.set_texts(host, texts, seconds))
 
     async def try_alerts(self) -> Mapping[str, str | None]:
         """Send a test alert to each receiver; return its error, or None on success."""
-        alerts = self.features.get("alerts")
-        return {} if alerts is None else await alerts.test()
+        component = self.features.get(alerts.COMPONENT)
+        return {} if component is None else await component.test()
 
     @property
     def audit(self) -> "Audit":
@@ -316,14 +318,14 @@ class Service:
         # Imported late, like the HTTP application that calls this.
         from rrdns.features.audit.web import Audit
 
-        audits = self.features.get("audit")
+        audits = self.features.get(audit.COMPONENT)
         return Audit() if audits is None else audits.audit
 
     @property
     def signed_zones(self) -> "SignedZones | None":
         """The backend of the DNSSEC routes; None if the feature is not loaded."""
-        dnssec = self.features.get("dnssec")
-        return None if dnssec is None else dnssec.rollovers
+        component = self.features.get(dnssec.COMPONENT)
+        return None if component is None else component.rollovers
 
     def troubles(self) -> tuple[str, ...]:
         """Return the server's own faults, which make `/healthz` fail; down nodes are not listed."""
@@ -340,8 +342,8 @@ class Service:
 
     def state_files(self) -> tuple[StateFileProblem, ...]:
         """Return the problems with state files; any thread may call this."""
-        dnssec = self.features.get("dnssec")
-        keys = () if dnssec is None else dnssec.signing.current.unreadable_keys
+        component = self.features.get(dnssec.COMPONENT)
+        keys = () if component is None else component.signing.current.unreadable_keys
         return (*self._state_directory.problems(), *keys)
 
     def view(self) -> View:

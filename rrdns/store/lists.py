@@ -14,7 +14,7 @@ from typing import NamedTuple
 from zlib import crc32
 
 from rrdns.config.lists.list_log import check_syntax
-from rrdns.features.domain_sources.model import API
+from rrdns.model.sources import API
 from rrdns.process.chunked_io import read_in_pieces, write_in_pieces
 from rrdns.store.files import replace_file, sync_directory
 from rrdns.store.guard import Guard, guard, release

@@ -8,8 +8,8 @@ from rrdns.config.scalars import duration
 from rrdns.features.acme.model import LONGEST_SECONDS
 from rrdns.features.peers import web as others
 from rrdns.features.peers.model import PeerStatus
+from rrdns.model.endpoints import Endpoint
 from rrdns.model.errors import RefusedError, RrdnsError
-from rrdns.model.settings import Endpoint
 from rrdns.selection.overrides import NoSuchNodeError, OverrideRequest, OverrideResult
 from rrdns.web import targets
 from rrdns.web.app import Backend

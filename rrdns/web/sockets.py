@@ -11,8 +11,8 @@ import socket
 import stat
 from pathlib import Path
 
+from rrdns.model.endpoints import Endpoint
 from rrdns.model.errors import StartError
-from rrdns.model.settings import Endpoint
 
 CONTROL_MODE = 0o660
 BACKLOG = 128

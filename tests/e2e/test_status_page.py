@@ -13,7 +13,7 @@ from support.machines.programs import require_program
 from support.stages.web import FakeBackend
 from support.worlds.views import cluster, host, make_view, member, state
 
-from rrdns.model.settings import Endpoint
+from rrdns.model.endpoints import Endpoint
 from rrdns.model.targets import ProbeResult, Reason, Verdict
 from rrdns.web.app import make_app
 from rrdns.web.connections import serve

@@ -4,6 +4,7 @@ import ast
 import re
 from collections.abc import Iterator
 from fnmatch import fnmatch
+from graphlib import TopologicalSorter
 from pathlib import Path
 
 from rrdns.features import FEATURES
@@ -123,15 +124,44 @@ def test_a_pure_module_imports_only_pure_modules() -> None:
     ] == []
 
 
-def test_the_core_imports_features_only_through_the_listed_hooks() -> None:
-    hooks = set()
-    for module, imported in IMPORTS:
-        if packages.core_package(module) and (place := packages.feature_role(imported)):
-            feature, role = place
-            is_page = role == "web" and module.startswith("web.")
-            if role not in packages.VALUE_ROLES and not is_page:
-                hooks.add((module, f"{feature.name}.{role}"))
-    assert hooks == {(module, hook) for module, own in packages.HOOKS.items() for hook in own}
+def _module_of(name: str) -> str:
+    """Return the module that defines a dotted name; empty for the top-level package."""
+    while name and name not in MODULES:
+        name = name.rpartition(".")[0]
+    return name
+
+
+def _import_graph() -> dict[str, set[str]]:
+    """Return the modules that each module imports, also inside functions and for typing."""
+    return {
+        module: {
+            _module_of(imported.name.removeprefix("rrdns."))
+            for imported in packages.imports(path)
+            if imported.name.startswith("rrdns.")
+        }
+        - {module}
+        for module, path in MODULES.items()
+    }
+
+
+def test_no_modules_import_each_other_in_a_cycle() -> None:
+    graph = _import_graph()
+    graph["web.view"].discard("web.metric_family")
+    graph = {module: imported for module, imported in graph.items() if "prober." not in module}
+    # Raises CycleError, which names the modules of a cycle.
+    assert set(TopologicalSorter(graph).static_order()) >= graph.keys()
+
+
+def test_the_core_imports_only_the_listed_modules_of_features() -> None:
+    imports = {
+        (module, name.removeprefix("features."))
+        for module, imported in _import_graph().items()
+        for name in imported
+        if packages.core_package(module) and name.startswith("features.")
+    }
+    listed = {(module, hook) for module, own in packages.HOOKS.items() for hook in own}
+    assert imports - listed == set(), "connect the feature through its Component instead"
+    assert listed - imports == set(), "remove these from [hooks] in docs/packages.toml"
 
 
 def test_models_and_schemas_import_no_implementation_of_a_feature() -> None:
@@ -214,12 +244,12 @@ def test_unit_tests_mirror_the_packages() -> None:
 def test_unit_tests_start_no_program() -> None:
     """Unit tests start no external program but Python; the cluster tests may start a real etcd."""
     unit = ROOT / "tests" / "unit"
-    found = {
+    folders = {
         path.parent.name
         for path in unit.rglob("*.py")
         if re.search(r"require_program|EtcdServer", path.read_text())
     }
-    assert found == {"cluster"}
+    assert folders == {"cluster"}
 
 
 def test_no_module_is_named_as_a_catch_all() -> None:

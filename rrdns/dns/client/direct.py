@@ -6,8 +6,8 @@ Nothing is cached. A server that does not respond costs four seconds.
 from rrdns.dns.client.exchange import encoded, exchange, exchange_over_tcp
 from rrdns.dns.client.replies import Reply, read_reply
 from rrdns.dns.query import FLAGS_SELF_CHECK
+from rrdns.model.endpoints import Endpoint
 from rrdns.model.names import Name
-from rrdns.model.settings import Endpoint
 
 _TIMEOUT_SECONDS = 2.0
 # Only the first try carries the self-check flags. Such queries bypass the precompiled answers and

@@ -11,9 +11,9 @@ from typing import Any
 
 from rrdns.dns.message import opt_record
 from rrdns.dns.query import HEADER_BYTES, read_name
+from rrdns.model.endpoints import Endpoint
 from rrdns.model.names import Name
 from rrdns.model.rrtypes import CLASS_IN
-from rrdns.model.settings import Endpoint
 
 RECURSION_DESIRED = 0x0100
 CHECKING_DISABLED = 0x0010

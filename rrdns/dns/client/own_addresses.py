@@ -4,7 +4,7 @@ import socket
 from collections.abc import Sequence
 from contextlib import suppress
 
-from rrdns.model.settings import Endpoint
+from rrdns.model.endpoints import Endpoint
 
 _PORT = 9
 

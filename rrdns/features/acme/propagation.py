@@ -17,9 +17,10 @@ from rrdns.dns.client.own_addresses import is_this_one
 from rrdns.dns.tsig import Chain
 from rrdns.features.acme import updates as acme
 from rrdns.features.secondaries.model import Transfers
+from rrdns.model.endpoints import Endpoint
 from rrdns.model.names import Name, is_below, to_text
 from rrdns.model.rrtypes import AAAA, NOERROR, NS, RCODE_MNEMONICS, TXT, A
-from rrdns.model.settings import Config, Endpoint
+from rrdns.model.settings import Config
 from rrdns.model.zone_map import own_zones
 
 _log = logging.getLogger("rrdns")

@@ -10,6 +10,7 @@ from functools import partial
 from rrdns.features.acme import updates as acme
 from rrdns.features.acme.model import LONGEST_SECONDS
 from rrdns.features.acme.propagation import TIMEOUT_SECONDS, Propagation
+from rrdns.features.secondaries import COMPONENT as SECONDARIES
 from rrdns.features.secondaries.service import Secondaries
 from rrdns.features.whole_zones.replacing import with_zones
 from rrdns.model.errors import RrdnsError
@@ -34,7 +35,7 @@ _REPLY_SECONDS = 1.2
 
 def create(context: Context) -> "AcmeTexts":
     """Return the feature's component, which gets dynamic updates and adds its records to zones."""
-    texts = AcmeTexts(context.publisher, context.features.create("secondaries"))
+    texts = AcmeTexts(context.publisher, context.features.create(SECONDARIES))
     context.answers.set_update_listener(texts.take)
     context.domain_lists.completions.append(texts.completed)
     return texts

@@ -20,9 +20,9 @@ from rrdns.config.scalars import resolver as read_resolver
 from rrdns.features.audit.cli_domains import accepted, expected_by_domain, print_problems
 from rrdns.features.audit.expected import Expected
 from rrdns.features.audit.report import Document, allowed, entry, summary, worst_first
+from rrdns.model.endpoints import Endpoint
 from rrdns.model.errors import RrdnsError
 from rrdns.model.names import Name, to_text
-from rrdns.model.settings import Endpoint
 
 EXIT_FINDINGS = 1
 EXIT_LOOKUP_FAILED = 2

@@ -7,7 +7,8 @@ from rrdns.config import hostnames, scalars
 from rrdns.config.fields import FilePath
 from rrdns.config.scalars import DAY_SECONDS
 from rrdns.config.schema_reader import Model, PlainValidator
-from rrdns.model.settings import AuditSettings, Endpoint
+from rrdns.features.audit.model import AuditSettings
+from rrdns.model.endpoints import Endpoint
 
 _DEFAULTS = AuditSettings()
 

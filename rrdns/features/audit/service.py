@@ -18,11 +18,13 @@ from pathlib import Path
 from typing import TYPE_CHECKING, cast
 
 from rrdns.config.files.reading import read_bytes
+from rrdns.features.audit.model import AuditSettings
 from rrdns.features.audit.store import AuditFile
 from rrdns.features.audit.web import Audit, metrics
+from rrdns.model.endpoints import Endpoint
 from rrdns.model.errors import Problem
 from rrdns.model.names import Name
-from rrdns.model.settings import AuditSettings, Config, Endpoint
+from rrdns.model.settings import Config
 from rrdns.service.component import Component
 from rrdns.service.features import Context
 from rrdns.service.publisher import Publisher

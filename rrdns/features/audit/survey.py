@@ -11,8 +11,8 @@ from rrdns.features.audit.expected import Expected
 from rrdns.features.audit.findings import judge
 from rrdns.features.audit.queries import DomainInspector
 from rrdns.features.audit.report import confirmed
+from rrdns.model.endpoints import Endpoint
 from rrdns.model.names import Name
-from rrdns.model.settings import Endpoint
 
 RECHECK_SECONDS = 60.0
 

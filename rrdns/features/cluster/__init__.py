@@ -5,3 +5,12 @@ the votes of all members. For that, the component replaces the publisher's input
 `conditions`. It shares overrides by setting `OperatorOverrides.share`. Without etcd, a server falls
 back on its own health checks.
 """
+
+from typing import TYPE_CHECKING
+
+from rrdns.features import Handle
+
+if TYPE_CHECKING:
+    from rrdns.features.cluster.service import ClusterMember
+
+COMPONENT: "Handle[ClusterMember]" = Handle("cluster")

@@ -3,8 +3,8 @@
 import posixpath
 
 from rrdns.config.report import Report
+from rrdns.features.cluster.model import ClusterSettings, EtcdSettings
 from rrdns.features.cluster.schema import ClusterModel
-from rrdns.model.settings import ClusterSettings, EtcdSettings
 
 
 def cluster_settings(

@@ -16,7 +16,7 @@ import grpc
 from aetcd import rpc
 from aetcd.rpc import rpc_pb2_grpc
 
-from rrdns.model.settings import EtcdSettings
+from rrdns.features.cluster.model import EtcdSettings
 from rrdns.model.texts import in_utf_8
 
 # The timeout of an etcd request: long enough for an etcd with a slow disk, and short enough to

@@ -17,11 +17,11 @@ from typing import Protocol
 from rrdns.features.cluster.ballot import Ballot
 from rrdns.features.cluster.etcd import Etcd, EtcdError, Event, Item, connect
 from rrdns.features.cluster.keys import Keys, Member, read_target, write_member
+from rrdns.features.cluster.model import ClusterSettings
 from rrdns.features.cluster.override_records import Record, Records, encode
 from rrdns.features.cluster.overrides import SharedOverrides
 from rrdns.features.cluster.pool import Pool
 from rrdns.features.cluster.quorum import Votes
-from rrdns.model.settings import ClusterSettings
 from rrdns.model.targets import TargetKey
 from rrdns.selection.overrides import Place, place_text
 

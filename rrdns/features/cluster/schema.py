@@ -7,7 +7,7 @@ from rrdns.config import scalars
 from rrdns.config.document import Tree
 from rrdns.config.fields import FilePath, Word, listed, some
 from rrdns.config.schema_reader import BeforeValidator, Model, PlainValidator, WrapValidator
-from rrdns.model.settings import ClusterSettings, EtcdSettings
+from rrdns.features.cluster.model import ClusterSettings, EtcdSettings
 
 _CLUSTER = ClusterSettings(EtcdSettings(()))
 _KEY_PREFIX = re.compile(r"(?:/[A-Za-z0-9._-]+)+")

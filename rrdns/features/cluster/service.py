@@ -12,6 +12,7 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
 from rrdns import __version__
+from rrdns.features.cluster.model import ClusterSettings
 from rrdns.features.cluster.override_records import Record, implied, record, refreshed
 from rrdns.features.cluster.quorum import pooled, pooled_damping
 from rrdns.features.cluster.store import NOTHING, SavedOverrides, SharedOverridesFile
@@ -19,7 +20,7 @@ from rrdns.health.isolation import RecoveryStage, RecoveryState, recovery_state
 from rrdns.health.state import TargetState
 from rrdns.health.votes import is_doubted, vote
 from rrdns.model.conditions import Conditions
-from rrdns.model.settings import ClusterSettings, Config
+from rrdns.model.settings import Config
 from rrdns.model.targets import Health, Quorum, TargetKey
 from rrdns.selection.overrides import Change, Place
 from rrdns.service.checks import NodeChecks

@@ -1,10 +1,8 @@
 """The settings of `monitor_delegation`."""
 
 from dataclasses import dataclass
-from typing import TYPE_CHECKING
 
-if TYPE_CHECKING:
-    from rrdns.model.settings import Endpoint
+from rrdns.model.endpoints import Endpoint
 
 
 @dataclass(frozen=True, slots=True)
@@ -14,5 +12,5 @@ class MonitorSettings:
     If `resolver` is not set, the resolver of the `audit` section or of this machine is used.
     """
 
-    resolver: "Endpoint | None" = None
+    resolver: Endpoint | None = None
     interval_seconds: float = 300.0

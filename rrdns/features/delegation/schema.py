@@ -5,7 +5,7 @@ from typing import Annotated
 from rrdns.config import scalars
 from rrdns.config.schema_reader import Model, PlainValidator
 from rrdns.features.delegation.model import MonitorSettings
-from rrdns.model.settings import Endpoint
+from rrdns.model.endpoints import Endpoint
 
 
 class MonitorModel(Model):

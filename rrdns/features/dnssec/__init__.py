@@ -5,3 +5,12 @@ signers. Lookup, the responder and the table compiler call this package for sign
 The thread that answers queries without a precompiled answer (`server.misses`) calls it for domains
 whose signatures are not precomputed yet.
 """
+
+from typing import TYPE_CHECKING
+
+from rrdns.features import Handle
+
+if TYPE_CHECKING:
+    from rrdns.features.dnssec.component import Dnssec
+
+COMPONENT: "Handle[Dnssec]" = Handle("dnssec")

@@ -6,10 +6,9 @@ from collections.abc import Collection, Iterable, Mapping
 from rrdns.config.report import Report
 from rrdns.config.schema import RootModel
 from rrdns.config.zones import BuiltContents
-from rrdns.features.dnssec.model import INCEPTION_SECONDS
+from rrdns.features.dnssec.model import INCEPTION_SECONDS, DnssecSettings
 from rrdns.model.errors import Problem
 from rrdns.model.names import Name
-from rrdns.model.settings import DnssecSettings
 
 
 def read_settings(

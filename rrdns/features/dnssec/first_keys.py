@@ -27,9 +27,10 @@ from rrdns.features.dnssec.rollover import first_timing, has_ds
 from rrdns.features.dnssec.shared_keys import Keys, like_others, profile_of, take
 from rrdns.features.dnssec.signed_zone_list import holder_text
 from rrdns.features.dnssec.zones import Holder, contents_of, owner_of
+from rrdns.model.endpoints import Endpoint
 from rrdns.model.example_addresses import is_example
 from rrdns.model.names import to_text
-from rrdns.model.settings import Config, Endpoint
+from rrdns.model.settings import Config
 
 _log = logging.getLogger("rrdns")
 

@@ -1,4 +1,4 @@
-"""Everything that signing adds to a zone: the records of its keys, its NSEC chain, its signer."""
+"""The DNSSEC settings, and what signing adds to a zone: key records, NSEC chain and signer."""
 
 from bisect import bisect_right
 from collections.abc import Callable, Mapping, Sequence
@@ -7,6 +7,7 @@ from functools import cached_property
 from hashlib import sha256
 from typing import Final, Protocol
 
+from rrdns.model.endpoints import Endpoint
 from rrdns.model.names import Name, Prefix, canonical
 from rrdns.model.zones import RRset
 
@@ -19,6 +20,19 @@ MAX_QUERIED: Final = 4096
 INCEPTION_SECONDS: Final = 3600
 # The file in the state directory that lists the signed zones and profiles.
 SIGNED_ZONES_FILE = "dnssec.json"
+
+
+@dataclass(frozen=True, slots=True)
+class DnssecSettings:
+    """The section `dnssec`; `keys` is the key directory, or None if there is none."""
+
+    keys: str | None = None
+    algorithm: str = "ecdsap256sha256"
+    validity_seconds: int = 14 * 86400
+    refresh_seconds: int = 7 * 86400
+    generate: bool = True
+    cds: bool = True
+    parent_resolver: Endpoint | None = None
 
 
 class Series(Protocol):

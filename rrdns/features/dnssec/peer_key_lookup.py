@@ -12,10 +12,11 @@ from typing import NamedTuple
 from rrdns.dns.client.exchange import encoded, exchange
 from rrdns.dns.client.own_addresses import is_local
 from rrdns.dns.client.replies import read_reply, records
+from rrdns.model.endpoints import Endpoint
 from rrdns.model.example_addresses import is_example
 from rrdns.model.names import Name, suffix_offsets
 from rrdns.model.rrtypes import AAAA, DNSKEY, NOERROR, NOTAUTH, NS, REFUSED, SOA, A
-from rrdns.model.settings import Config, Endpoint
+from rrdns.model.settings import Config
 
 _PORT = 53
 _TRY_SECONDS = 0.4

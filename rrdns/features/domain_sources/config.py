@@ -14,8 +14,7 @@ from rrdns.config.document import Tree
 from rrdns.config.report import Report
 from rrdns.config.schema import DomainsModel
 from rrdns.config.schema_reader import Model
-from rrdns.features.domain_sources.model import API
-from rrdns.model.sources import Source
+from rrdns.model.sources import API, Source
 
 _DIGITS = 16
 

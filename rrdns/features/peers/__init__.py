@@ -6,3 +6,12 @@ signed requests of peers through `Answers.set_peer_handler`. `rrdns compare`, `n
 
 To follow a drain, read `drains.py`, `protocol.py`, `listener.py` and `local_drains.py`.
 """
+
+from typing import TYPE_CHECKING
+
+from rrdns.features import Handle
+
+if TYPE_CHECKING:
+    from rrdns.features.peers.service import Peers
+
+COMPONENT: "Handle[Peers]" = Handle("peers")

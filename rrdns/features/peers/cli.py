@@ -11,8 +11,8 @@ import click
 from rrdns.cli import client
 from rrdns.cli.options import config_option, print_error
 from rrdns.cli.terminal import as_sent
+from rrdns.model.endpoints import Endpoint
 from rrdns.model.errors import RrdnsError
-from rrdns.model.settings import Endpoint
 
 EXIT_DIFFERENT = 1
 EXIT_SILENT = 2

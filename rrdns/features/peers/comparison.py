@@ -23,6 +23,7 @@ from rrdns.features.peers import rotation
 from rrdns.features.peers.model import Kind
 from rrdns.features.peers.sampling import some_domains, some_names
 from rrdns.model.domains import DomainMap
+from rrdns.model.endpoints import Endpoint
 from rrdns.model.names import ROOT, Name
 from rrdns.model.rrtypes import (
     DNSKEY,
@@ -34,7 +35,6 @@ from rrdns.model.rrtypes import (
     SOA,
     type_text,
 )
-from rrdns.model.settings import Endpoint
 from rrdns.model.snapshot import Snapshot
 from rrdns.model.zone_map import own_zones, packed_zones
 from rrdns.model.zones import Contents

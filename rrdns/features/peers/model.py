@@ -3,7 +3,7 @@
 from enum import StrEnum
 from typing import NamedTuple
 
-from rrdns.model.settings import Endpoint
+from rrdns.model.endpoints import Endpoint
 
 
 class PeerState(StrEnum):

@@ -21,8 +21,8 @@ from rrdns.dns.message import Record, Reply, opt_record
 from rrdns.dns.query import Query
 from rrdns.dns.tsig import Chain, fault
 from rrdns.features.secondaries.model import TsigKey
+from rrdns.model.endpoints import Endpoint
 from rrdns.model.rrtypes import CLASS_CH, NOERROR, TXT
-from rrdns.model.settings import Endpoint
 
 Message = dict[str, Any]
 

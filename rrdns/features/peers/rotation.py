@@ -18,10 +18,10 @@ from rrdns.dns.chaos import joined_strings, rotation_name
 from rrdns.dns.client.exchange import encoded, exchange
 from rrdns.dns.client.replies import read_reply, records
 from rrdns.dns.query import FLAGS_SELF_CHECK
+from rrdns.model.endpoints import Endpoint
 from rrdns.model.hosts import Policy
 from rrdns.model.names import MAX_NAME_BYTES, Name
 from rrdns.model.rrtypes import CLASS_CH, TXT
-from rrdns.model.settings import Endpoint
 from rrdns.model.snapshot import HostAnswer
 from rrdns.selection.policies import MAX_VARIANTS
 

@@ -5,7 +5,7 @@ from typing import Annotated
 from rrdns.config import scalars
 from rrdns.config.fields import FilePath, listed
 from rrdns.config.schema_reader import BeforeValidator, Model, PlainValidator
-from rrdns.model.settings import Endpoint
+from rrdns.model.endpoints import Endpoint
 
 
 class PeersModel(Model):

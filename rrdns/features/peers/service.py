@@ -27,8 +27,10 @@ from rrdns.features.peers.model import Kind, PeerState, PeerStatus
 from rrdns.features.peers.store import Opened, PeersFile
 from rrdns.features.peers.tickets import Tickets
 from rrdns.features.peers.watch import OpenDifference, PeerWatch
+from rrdns.features.secondaries import COMPONENT as SECONDARIES
 from rrdns.health.combined import noticing_seconds
-from rrdns.model.settings import Config, Endpoint
+from rrdns.model.endpoints import Endpoint
+from rrdns.model.settings import Config
 from rrdns.selection.overrides import OverrideResult
 from rrdns.service.component import Component
 from rrdns.service.features import Context
@@ -68,7 +70,7 @@ def create(context: Context) -> "Peers":
     """Return the feature's component."""
 
     def take_over() -> None:
-        if (secondaries := context.features.get("secondaries")) is not None:
+        if (secondaries := context.features.get(SECONDARIES)) is not None:
             secondaries.take_over()
 
     return Peers(context, take_over)

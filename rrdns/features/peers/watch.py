@@ -19,8 +19,8 @@ from rrdns.features.peers.comparison import (
     silence,
 )
 from rrdns.features.peers.model import Difference, Kind, PeerState, PeerStatus
+from rrdns.model.endpoints import Endpoint
 from rrdns.model.names import Name, suffix_offsets, to_text
-from rrdns.model.settings import Endpoint
 from rrdns.model.snapshot import Snapshot
 
 # A peer counts as not responding after this many failed rounds, so that a restart is tolerated.

@@ -7,7 +7,7 @@ from typing import Any
 from rrdns.config.document import Scalar
 from rrdns.config.scalars import resolver
 from rrdns.features.peers.model import PeerState, PeerStatus
-from rrdns.model.settings import Endpoint
+from rrdns.model.endpoints import Endpoint
 from rrdns.web.feature_status import FeatureMetric, FeatureStatus
 from rrdns.web.html_table import html_table, state_html
 

@@ -18,7 +18,7 @@ import rrdns.features.secondaries.requests  # noqa: F401
 from rrdns.features.primaries.client import TransferResult
 from rrdns.features.primaries.counts import PrimaryCounts
 from rrdns.features.primaries.fetching import PrimariesUnreachableError, PrimaryFetches
-from rrdns.features.primaries.model import PrimarySource
+from rrdns.features.primaries.model import HostedZoneState, PrimarySource
 from rrdns.features.primaries.notify_log import RejectedNotifyLog
 from rrdns.features.primaries.saving import PrimarySaves, restored
 from rrdns.features.primaries.store import PrimariesFile
@@ -166,6 +166,14 @@ class Primaries(Component):
                 return
             self._agenda.plan(zone, max(now, good_at + _PAUSE_SECONDS), urgent=True)
             self._stirred.set()
+
+    def feeds(self, config: Config) -> Mapping[Name, PrimarySource]:
+        """Return the source of each transferred zone."""
+        return self.zones.feeds(config)
+
+    def zone_state(self, config: Config, name: Name) -> HostedZoneState | None:
+        """Return the status of a hosted zone; None if there is no such zone."""
+        return self.zones.state(config, name)
 
     def states(self) -> Mapping[str, SourceState]:
         """Return the state of each source of transferred zones, by its name."""

@@ -3,15 +3,14 @@
 Frozen data only. Names are lowercase wire-format bytes.
 """
 
-import ipaddress
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Final
 
+from rrdns.model.endpoints import Network
 from rrdns.model.names import Name, Prefix
 from rrdns.model.zones import RRset
 
-Network = ipaddress.IPv4Network | ipaddress.IPv6Network
 # TSIG algorithms (RFC 8945, section 6), mapped to their names in hashlib.
 TSIG_HASHES: Final = {"hmac-sha256": "sha256", "hmac-sha384": "sha384", "hmac-sha512": "sha512"}
 

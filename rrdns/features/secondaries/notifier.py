@@ -19,10 +19,10 @@ from rrdns.dns.tsig import Chain
 from rrdns.features.secondaries.model import LastNotify, TsigKey
 from rrdns.features.secondaries.notify import held, judged, notify, question, reply_to
 from rrdns.features.secondaries.notify_state import NotifyWindow, PendingZone, Stage, socket_to
+from rrdns.model.endpoints import Endpoint
 from rrdns.model.names import Name, to_text
 from rrdns.model.rrtypes import SERVFAIL
 from rrdns.model.serials import is_newer
-from rrdns.model.settings import Endpoint
 from rrdns.model.zones import RRset
 
 _log = logging.getLogger("rrdns.server")

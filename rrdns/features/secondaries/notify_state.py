@@ -10,7 +10,7 @@ from enum import Enum, auto
 
 from rrdns.dns.tsig import Chain
 from rrdns.features.secondaries.differences import serial_of
-from rrdns.model.settings import Endpoint
+from rrdns.model.endpoints import Endpoint
 from rrdns.model.zones import RRset
 
 MAX_IN_FLIGHT = 100

@@ -19,9 +19,10 @@ from rrdns.features.secondaries.requests import Report
 from rrdns.features.secondaries.versions import SecondaryVersions
 from rrdns.model.domain_changes import differences
 from rrdns.model.domains import DomainMap
+from rrdns.model.endpoints import Endpoint
 from rrdns.model.names import Name, to_text
 from rrdns.model.serials import is_newer
-from rrdns.model.settings import Config, Endpoint
+from rrdns.model.settings import Config
 from rrdns.model.snapshot import Snapshot
 from rrdns.model.zone_map import changed_zones, own_zones, packed_zones
 from rrdns.model.zones import Profile, RRset, Zone

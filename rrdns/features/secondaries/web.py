@@ -6,8 +6,8 @@ from html import escape
 from typing import Any
 
 from rrdns.features.secondaries.model import SecondaryState
+from rrdns.model.endpoints import Endpoint
 from rrdns.model.names import to_text
-from rrdns.model.settings import Endpoint
 from rrdns.web.feature_status import FeatureMetric, FeatureStatus
 from rrdns.web.html_table import html_table, state_html
 from rrdns.web.words import last_notify, last_transfer, standing

@@ -7,8 +7,8 @@ from pathlib import Path
 
 from rrdns.features.audit.expected import Exchange, Expected
 from rrdns.features.audit.survey import SurveySettings
+from rrdns.model.endpoints import Endpoint
 from rrdns.model.names import from_text
-from rrdns.model.settings import Endpoint
 from support.machines.building import run
 from support.machines.systemd import Machine
 

@@ -7,7 +7,7 @@ from itertools import count
 
 from rrdns.dns.options import Asker, Transport
 from rrdns.dns.responder import respond
-from rrdns.model.settings import Endpoint
+from rrdns.model.endpoints import Endpoint
 from rrdns.model.snapshot import Snapshot
 from support.machines.ports import free_port
 

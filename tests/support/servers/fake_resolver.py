@@ -10,7 +10,7 @@ import dns.message
 import dns.rcode
 import dns.rrset
 
-from rrdns.model.settings import Endpoint
+from rrdns.model.endpoints import Endpoint
 
 
 class FakeResolver:

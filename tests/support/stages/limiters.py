@@ -4,7 +4,7 @@ from collections import Counter
 from collections.abc import Sequence
 from typing import Protocol
 
-from rrdns.features.secondaries.model import Network
+from rrdns.model.endpoints import Network
 from rrdns.table.table import Table
 from support.stages.executors import NativeExecutor, require_native
 

@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import Any
 
 from rrdns.config.files.loader import LoadResult, load
-from rrdns.model.settings import Endpoint
+from rrdns.model.endpoints import Endpoint
 from rrdns.process.systemd import SystemdNotifier
 from rrdns.service.service import Service
 from support.machines.ports import free_port

@@ -8,8 +8,9 @@ from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager
 from typing import Any, Protocol
 
+from rrdns.model.endpoints import Endpoint
 from rrdns.model.names import from_text
-from rrdns.model.settings import Endpoint, Limits
+from rrdns.model.settings import Limits
 from rrdns.server.implementations import Kind, NativeKind, PythonKind
 from rrdns.server.loops import Executor
 from rrdns.server.misses import Misses

@@ -14,9 +14,9 @@ from rrdns.features.dnssec.rollover import UnsafeError
 from rrdns.features.peers.model import PeerState, PeerStatus
 from rrdns.features.primaries.model import HostedZoneState
 from rrdns.model.domains import DomainMap
+from rrdns.model.endpoints import Endpoint
 from rrdns.model.errors import RrdnsError
 from rrdns.model.names import Name
-from rrdns.model.settings import Endpoint
 from rrdns.selection.overrides import NoSuchNodeError, OverrideRequest, OverrideResult
 from rrdns.web.app import make_app
 from rrdns.web.connections import Bounds, serve

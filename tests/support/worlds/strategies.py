@@ -12,11 +12,12 @@ from hypothesis.strategies import DrawFn, SearchStrategy
 from rrdns.dns.cookie import server_cookie
 from rrdns.features.whole_zones.overlay import overlaid
 from rrdns.features.whole_zones.schema import PARTS
+from rrdns.model.endpoints import Endpoint
 from rrdns.model.hosts import Host, Member, MinHealthy
 from rrdns.model.index import targets_of
 from rrdns.model.names import ROOT, Name, Prefix, suffix_offsets
 from rrdns.model.rrtypes import AAAA, CNAME, DS, MX, NS, SOA, TXT, A
-from rrdns.model.settings import Config, Endpoint, Limits, ServerSettings
+from rrdns.model.settings import Config, Limits, ServerSettings
 from rrdns.model.targets import Check, Health, Override, ProbeSettings, Target, TargetKey, Verdict
 from rrdns.model.zone_map import ZoneMap
 from rrdns.model.zones import Contents, HostedZoneInfo, Profile, RRset, Soa, Zone

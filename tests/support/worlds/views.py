@@ -5,9 +5,10 @@ from dataclasses import replace
 from typing import Any
 
 from rrdns.health.state import TargetState
+from rrdns.model.endpoints import Endpoint
 from rrdns.model.hosts import Choice, Host, Member, Node, Selection
 from rrdns.model.names import from_text
-from rrdns.model.settings import Config, Endpoint, Limits, ServerSettings
+from rrdns.model.settings import Config, Limits, ServerSettings
 from rrdns.model.snapshot import HostAnswer, Snapshot
 from rrdns.model.targets import (
     Check,

@@ -7,7 +7,7 @@ from support.worlds.reports import make_report, said
 
 from rrdns.config.files.loader import load
 from rrdns.config.listen_conflicts import check_overlaps
-from rrdns.model.settings import Endpoint
+from rrdns.model.endpoints import Endpoint
 
 V4 = Endpoint("192.0.2.1", 53)
 EVERY_V4, EVERY_V6 = Endpoint("0.0.0.0", 53), Endpoint("::", 53)

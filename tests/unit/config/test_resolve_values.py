@@ -8,8 +8,9 @@ import pytest
 from support.worlds.configurations import BASE, load_text
 
 from rrdns.config.files.loader import load
+from rrdns.model.endpoints import Endpoint
 from rrdns.model.errors import ConfigError, Severity, UnreadableError
-from rrdns.model.settings import Endpoint, Limits
+from rrdns.model.settings import Limits
 
 
 def test_defaults_of_server_and_limits(tmp_path: Path) -> None:

@@ -18,7 +18,7 @@ from rrdns.dns.query import Query
 from rrdns.dns.responder import respond
 from rrdns.executor.rate_limit import PLACES, WINDOW_SECONDS, RateLimiter, account
 from rrdns.executor.rate_limit_keys import RateLimitKeys
-from rrdns.features.secondaries.model import Network
+from rrdns.model.endpoints import Network
 from rrdns.model.names import from_text
 from rrdns.model.rrtypes import AAAA, MX, NS, A
 from rrdns.model.snapshot import Snapshot

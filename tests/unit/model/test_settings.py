@@ -2,8 +2,8 @@
 
 from support.worlds.tables import CONFIGURATION, configure
 
+from rrdns.model.endpoints import Endpoint
 from rrdns.model.names import from_text, to_text
-from rrdns.model.settings import Endpoint
 
 
 def test_an_endpoint_is_shown_as_in_a_url() -> None:

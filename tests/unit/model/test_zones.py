@@ -3,10 +3,10 @@
 import pytest
 from support.worlds.snapshots import contents, host, member, snapshot, soa
 
+from rrdns.model.endpoints import Endpoint
 from rrdns.model.hosts import Choice, Selection
 from rrdns.model.names import ROOT, from_text
 from rrdns.model.rrtypes import AAAA, A
-from rrdns.model.settings import Endpoint
 from rrdns.model.targets import (
     Check,
     Family,

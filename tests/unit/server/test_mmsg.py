@@ -7,7 +7,7 @@ from collections.abc import Iterator
 import pytest
 from support.stages.udp import client
 
-from rrdns.model.settings import Endpoint
+from rrdns.model.endpoints import Endpoint
 from rrdns.server.mmsg import (
     DATAGRAM_OCTETS,
     FLAGS_WORD,

@@ -9,8 +9,8 @@ import pytest
 from support.machines.ports import free_port
 from support.waiting import wait_until
 
+from rrdns.model.endpoints import Endpoint
 from rrdns.model.errors import StartError
-from rrdns.model.settings import Endpoint
 from rrdns.model.targets import Family
 from rrdns.server import sockets
 from rrdns.server.sockets import BoundSockets, bind_all

@@ -5,7 +5,8 @@ from support.wire.queries import make_query
 from support.worlds.tables import TCP4, TCP6, UDP4, UDP6, usual
 
 from rrdns.executor.python import PythonExecutor
-from rrdns.model.settings import Endpoint, Limits
+from rrdns.model.endpoints import Endpoint
+from rrdns.model.settings import Limits
 from rrdns.server.sockets import bind_all
 from rrdns.server.tcp import TcpServer
 from rrdns.server.traffic import traffic

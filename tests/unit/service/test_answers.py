@@ -11,9 +11,9 @@ from support.waiting import until
 from support.wire.queries import make_query
 from support.worlds.tables import CONFIGURATION, configure, first_address
 
+from rrdns.model.endpoints import Endpoint
 from rrdns.model.errors import StartError
 from rrdns.model.names import Name, from_text
-from rrdns.model.settings import Endpoint
 from rrdns.server import implementations as kinds
 from rrdns.service import answers
 from rrdns.service.answers import Answers

@@ -9,7 +9,6 @@ from typing import Any
 import pytest
 
 from rrdns.config.files.loader import load
-from rrdns.features.primaries.zones import PrimaryZones
 from rrdns.model.errors import ConflictingChangeError, NoListError
 from rrdns.model.names import from_text
 from rrdns.model.settings import Config
@@ -41,16 +40,14 @@ def _ordering(*profiles: str, source: str = "domains.txt") -> Domains:
     )
     publisher: Any = SimpleNamespace(config=config)
     reloads: Any = None
-    primaries: Any = SimpleNamespace(accept=_nothing_held)
-    return Domains(domain_lists, reloads, publisher, primaries)
+    return Domains(domain_lists, reloads, publisher)
 
 
 def test_all_domains_are_collected_once_for_a_configuration(config: Config) -> None:
     publisher: Any = SimpleNamespace(config=config)
     domain_lists: Any = SimpleNamespace(lists={})
-    primaries: Any = SimpleNamespace(zones=PrimaryZones())
     reloads: Any = None
-    ordering = Domains(domain_lists, reloads, publisher, primaries)
+    ordering = Domains(domain_lists, reloads, publisher)
     domains, lists = ordering.all()
     assert list(domains) == list(lists["zone_files"]) == [from_text("shop.test")]
     assert ordering.all()[0] is domains
@@ -63,10 +60,9 @@ def test_a_zone_shows_the_skipped_records_of_its_file(tmp_path: Path, config: Co
     file.write_text(file.read_text() + "www CNAME a.test.\nwww TXT x\n")
     loaded = load(tmp_path / "rrdns.yaml")
     reloads: Any = SimpleNamespace(known=loaded.known, broken_zones={})
-    primaries: Any = SimpleNamespace(zones=PrimaryZones())
     publisher: Any = SimpleNamespace(config=replace(loaded.config, path=config.path))
     lists: Any = None
-    state = Domains(lists, reloads, publisher, primaries).zone(from_text("shop.test"))
+    state = Domains(lists, reloads, publisher).zone(from_text("shop.test"))
     assert state is not None
     assert [each.removeprefix(f"{file}:")[:35] for each in state.remarks] == [
         "3:1: warning: www.shop.test. TXT is",

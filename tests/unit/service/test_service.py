@@ -11,9 +11,9 @@ from support.waiting import until
 from support.wire.queries import make_query
 from support.worlds.tables import rcode
 
+from rrdns.model.endpoints import Endpoint
 from rrdns.model.errors import StartError
 from rrdns.model.index import targets_of
-from rrdns.model.settings import Endpoint
 from rrdns.server.implementations import available, cores
 from rrdns.server.udp import UdpLoop
 from rrdns.service import answers

@@ -9,7 +9,7 @@ import pytest
 from support.stages.service import GREETS, REFUSES, Stage
 from support.waiting import until
 
-from rrdns.model.settings import Endpoint
+from rrdns.model.endpoints import Endpoint
 from rrdns.service import publisher
 from rrdns.table import compiler
 

@@ -4,7 +4,7 @@ from contextlib import AsyncExitStack
 from types import SimpleNamespace
 from typing import Any
 
-from rrdns.model.settings import Endpoint
+from rrdns.model.endpoints import Endpoint
 from rrdns.service.sockets import Sockets
 
 

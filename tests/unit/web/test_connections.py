@@ -5,7 +5,7 @@ from contextlib import asynccontextmanager, suppress
 import pytest
 from support.waiting import until
 
-from rrdns.model.settings import Endpoint
+from rrdns.model.endpoints import Endpoint
 from rrdns.web import connections as module
 from rrdns.web.connections import Bounds, Connections, serve
 from rrdns.web.replies import Reply, text_reply

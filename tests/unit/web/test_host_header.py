@@ -7,7 +7,7 @@ import pytest
 from support.stages.web import FakeBackend
 from support.worlds.views import cluster
 
-from rrdns.model.settings import Endpoint
+from rrdns.model.endpoints import Endpoint
 from rrdns.web.app import make_app
 from rrdns.web.connections import serve
 from rrdns.web.host_header import known_hosts

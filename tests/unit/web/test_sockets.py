@@ -9,8 +9,8 @@ from pathlib import Path
 import pytest
 from support.machines.ports import free_port
 
+from rrdns.model.endpoints import Endpoint
 from rrdns.model.errors import StartError
-from rrdns.model.settings import Endpoint
 from rrdns.web.sockets import bind_tcp, bind_unix, tcp_endpoint
 
 

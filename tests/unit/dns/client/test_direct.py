@@ -10,9 +10,9 @@ from support.machines.ports import free_port
 from rrdns.dns.client.direct import query_server
 from rrdns.dns.client.replies import records
 from rrdns.features.dnssec.keys import tag_of
+from rrdns.model.endpoints import Endpoint
 from rrdns.model.names import from_text
 from rrdns.model.rrtypes import DNSKEY, SOA
-from rrdns.model.settings import Endpoint
 
 APEX = from_text("example.com.")
 # The example DNSKEY of RFC 6605, section 6.1, and its key tag.

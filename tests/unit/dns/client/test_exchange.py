@@ -17,9 +17,9 @@ from rrdns.dns.client.exchange import (
     exchange,
     what_fails,
 )
+from rrdns.model.endpoints import Endpoint
 from rrdns.model.names import from_text
 from rrdns.model.rrtypes import MX
-from rrdns.model.settings import Endpoint
 
 NAME = from_text("Customer.test.")
 QUESTION = encoded(NAME, MX, RECURSION_DESIRED)

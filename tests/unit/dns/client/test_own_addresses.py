@@ -6,7 +6,7 @@ import pytest
 from support.machines.netns import namespace
 
 from rrdns.dns.client.own_addresses import is_this_one
-from rrdns.model.settings import Endpoint
+from rrdns.model.endpoints import Endpoint
 
 OWN = ["10.25.0.1", "10.25.0.2", "127.0.0.9", "fd25::1", "fd25::2", "::1"]
 OTHERS = ["10.25.1.1", "192.0.2.1", "fd25:1::1", "2001:db8::1"]

@@ -14,9 +14,9 @@ from rrdns.dns.client.resolver import (
     SharedCache,
     system_resolvers,
 )
+from rrdns.model.endpoints import Endpoint
 from rrdns.model.names import from_text
 from rrdns.model.rrtypes import MX, SERVFAIL
-from rrdns.model.settings import Endpoint
 
 HOST = from_text("mx.test.")
 

@@ -15,10 +15,10 @@ from rrdns.features.acme.service import AcmeTexts
 from rrdns.features.acme.updates import Change, Update
 from rrdns.features.secondaries.model import Secondary, Transfers, TsigKey
 from rrdns.features.secondaries.service import Secondaries
+from rrdns.model.endpoints import Endpoint
 from rrdns.model.errors import RrdnsError
 from rrdns.model.names import from_text
 from rrdns.model.rrtypes import NOERROR, REFUSED, SERVFAIL, TXT
-from rrdns.model.settings import Endpoint
 from rrdns.service.publisher import Publisher
 
 APEX, MX1 = from_text("example.com."), from_text("mx1.example.com.")

@@ -1,9 +1,10 @@
 """Validation of the configuration's `audit` section."""
 
 from rrdns.config.validation import check
+from rrdns.features.audit.model import AuditSettings
 from rrdns.features.audit.schema import AuditModel, audit_settings
+from rrdns.model.endpoints import Endpoint
 from rrdns.model.names import from_text
-from rrdns.model.settings import AuditSettings, Endpoint
 
 
 def read(keys: str) -> AuditSettings:

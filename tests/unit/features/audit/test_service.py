@@ -11,9 +11,10 @@ from support.waiting import until
 
 from rrdns.config.files.loader import load
 from rrdns.features.audit import service as audit_module
+from rrdns.features.audit.model import AuditSettings
 from rrdns.features.audit.service import Audits
 from rrdns.features.audit.store import AuditFile
-from rrdns.model.settings import AuditSettings, Config
+from rrdns.model.settings import Config
 from rrdns.service.publisher import Publisher
 
 CONFIGURATION = """\

@@ -4,7 +4,7 @@ from support.worlds.reports import make_report, said
 
 from rrdns.config.validation import check
 from rrdns.features.cluster.config import cluster_settings
-from rrdns.model.settings import ClusterSettings, EtcdSettings
+from rrdns.features.cluster.model import ClusterSettings, EtcdSettings
 from rrdns.model.targets import MAJORITY
 
 

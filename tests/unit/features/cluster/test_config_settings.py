@@ -1,7 +1,7 @@
 from pathlib import Path
 
 from rrdns.config.files.loader import load
-from rrdns.model.settings import ClusterSettings, EtcdSettings
+from rrdns.features.cluster.model import ClusterSettings, EtcdSettings
 
 CONFIGURATION = """\
 nodes: {server1: {primary: 192.0.2.11}}

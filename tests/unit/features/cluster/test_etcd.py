@@ -6,7 +6,7 @@ import pytest
 from support.servers.etcd import EtcdServer
 
 from rrdns.features.cluster.etcd import EtcdError, Item, connect
-from rrdns.model.settings import EtcdSettings
+from rrdns.features.cluster.model import EtcdSettings
 
 
 @pytest.fixture(scope="module")

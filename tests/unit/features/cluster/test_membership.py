@@ -16,8 +16,8 @@ from support.waiting import until
 from rrdns.features.cluster.etcd import Etcd, EtcdError, connect
 from rrdns.features.cluster.keys import Member, write_member
 from rrdns.features.cluster.membership import Membership
+from rrdns.features.cluster.model import ClusterSettings, EtcdSettings
 from rrdns.features.cluster.override_records import Record
-from rrdns.model.settings import ClusterSettings, EtcdSettings
 from rrdns.model.targets import Check, TargetKey, Verdict
 from rrdns.selection.overrides import Place
 

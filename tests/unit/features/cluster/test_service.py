@@ -13,12 +13,12 @@ import pytest
 from rrdns.config.files.loader import load
 from rrdns.features.cluster import membership
 from rrdns.features.cluster.keys import Member
+from rrdns.features.cluster.model import ClusterSettings
 from rrdns.features.cluster.overrides import SharedOverrides
 from rrdns.features.cluster.pool import Pool
 from rrdns.features.cluster.quorum import Votes
 from rrdns.features.cluster.service import ClusterMember
 from rrdns.health.state import TargetState, step
-from rrdns.model.settings import ClusterSettings
 from rrdns.model.targets import Health, ProbeResult, ProbeSettings, Reason, TargetKey, Verdict
 from rrdns.prober.messages import Report
 from rrdns.service.checks import NodeChecks

@@ -2,7 +2,7 @@ import pytest
 
 from rrdns.config.files.loader import load
 from rrdns.features.delegation.model import MonitorSettings
-from rrdns.model.settings import Endpoint
+from rrdns.model.endpoints import Endpoint
 
 
 @pytest.mark.parametrize(

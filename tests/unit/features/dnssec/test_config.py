@@ -7,10 +7,11 @@ import pytest
 import trustme
 
 from rrdns.config.files.loader import load
+from rrdns.features.dnssec.model import DnssecSettings
+from rrdns.model.endpoints import Endpoint
 from rrdns.model.errors import ConfigError
 from rrdns.model.names import from_text
 from rrdns.model.rrtypes import TLSA
-from rrdns.model.settings import DnssecSettings, Endpoint
 
 TEXT = """\
 server: {{state_directory: state}}

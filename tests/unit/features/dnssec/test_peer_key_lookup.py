@@ -13,8 +13,8 @@ from rrdns.features.dnssec.peer_key_lookup import (
     query_peer_keys,
     secondaries,
 )
+from rrdns.model.endpoints import Endpoint
 from rrdns.model.names import from_text
-from rrdns.model.settings import Endpoint
 
 ZONE = from_text("example.com.")
 TEXT = """\

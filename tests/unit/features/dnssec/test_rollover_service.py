@@ -21,8 +21,8 @@ from rrdns.features.dnssec.key_directory import KeyDirectory, KeyFileError
 from rrdns.features.dnssec.rollover import UnsafeError
 from rrdns.features.dnssec.rollover_service import Rollovers
 from rrdns.features.dnssec.store import SignedFile
+from rrdns.model.endpoints import Endpoint
 from rrdns.model.names import Name, from_text, to_text
-from rrdns.model.settings import Endpoint
 
 
 class Parent:

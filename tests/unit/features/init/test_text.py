@@ -4,8 +4,8 @@ import yaml
 
 from rrdns.features.init import text
 from rrdns.features.init.model import MxHost, NameServer, Record, Survey
+from rrdns.model.endpoints import Endpoint
 from rrdns.model.names import from_text
-from rrdns.model.settings import Endpoint
 
 PARENT, NS = from_text("example.com."), from_text("ns.example.com.")
 MX1, MX2 = from_text("mx1.example.com."), from_text("mx2.example.com.")

@@ -9,8 +9,8 @@ from support.stages.web import FakeBackend, tcp_client
 from support.worlds.tables import configure
 from support.worlds.views import cluster
 
+from rrdns.features.audit.model import AuditSettings
 from rrdns.features.mta_sts import web as mtasts
-from rrdns.model.settings import AuditSettings
 
 CONFIGURATION = """
 nodes: {server1: {primary: 192.0.2.11}}

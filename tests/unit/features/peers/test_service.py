@@ -17,7 +17,7 @@ from rrdns.features.peers.model import Kind, PeerState
 from rrdns.features.peers.service import PeerMonitor
 from rrdns.features.peers.watch import OpenDifference
 from rrdns.health.state import lapse_seconds
-from rrdns.model.settings import Endpoint
+from rrdns.model.endpoints import Endpoint
 from rrdns.model.targets import ProbeSettings, Verdict
 from rrdns.selection.overrides import OverrideRequest
 from rrdns.selection.snapshot import make_snapshot

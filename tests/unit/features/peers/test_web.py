@@ -4,7 +4,7 @@ import pytest
 
 from rrdns.features.peers.model import Difference, Kind, PeerState, PeerStatus
 from rrdns.features.peers.web import document, metrics, read_servers, table
-from rrdns.model.settings import Endpoint
+from rrdns.model.endpoints import Endpoint
 
 DIFFERS = PeerStatus(
     Endpoint("203.0.113.53", 53),

@@ -19,8 +19,8 @@ from rrdns.features.secondaries import notify_state as secondaryzones
 from rrdns.features.secondaries.catalog import soa
 from rrdns.features.secondaries.model import TsigKey
 from rrdns.features.secondaries.notifier import Notifier
+from rrdns.model.endpoints import Endpoint
 from rrdns.model.names import Name, from_text, to_text
-from rrdns.model.settings import Endpoint
 from rrdns.model.zones import RRset
 
 ZONES = [from_text(f"zone{number}.test") for number in range(120)]

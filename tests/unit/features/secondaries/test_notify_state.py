@@ -3,7 +3,7 @@
 import pytest
 
 from rrdns.features.secondaries.notify_state import NotifyWindow, socket_to, source_for
-from rrdns.model.settings import Endpoint
+from rrdns.model.endpoints import Endpoint
 
 
 @pytest.mark.parametrize(

@@ -1,0 +1,32 @@
+"""The settings of a cluster."""
+
+from dataclasses import dataclass
+
+from rrdns.model.targets import MAJORITY, Quorum
+
+
+@dataclass(frozen=True, slots=True)
+class EtcdSettings:
+    """The configuration's `cluster.etcd`; paths are absolute, endpoints are URLs."""
+
+    endpoints: tuple[str, ...]
+    ca: str | None = None
+    certificate: str | None = None
+    key: str | None = None
+    username: str | None = None
+    password_file: str | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class ClusterSettings:
+    """The section `cluster`; `name` defaults to the machine's host name.
+
+    `sends_alerts` is true if this server has a notification channel for alerts.
+    """
+
+    etcd: EtcdSettings
+    prefix: str = "/rrdns"
+    name: str | None = None
+    quorum: Quorum = MAJORITY
+    lease_seconds: int = 10
+    sends_alerts: bool = False
