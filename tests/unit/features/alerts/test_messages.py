@@ -9,6 +9,7 @@ from support.worlds.views import UNIX_NOW, cluster, host, make_view, member, sta
 from rrdns.features.alerts.lifecycle import Alert
 from rrdns.features.alerts.messages import Conditions, chat, mail, shortened
 from rrdns.features.alerts.model import Key
+from rrdns.features.peers import web as peers_web
 from rrdns.features.peers.model import PeerState, PeerStatus
 from rrdns.model.settings import Endpoint
 from rrdns.model.targets import Override, Verdict
@@ -96,7 +97,9 @@ def test_a_second_difference_is_an_alert_of_its_own_and_the_advice_stands_once()
     about = ("192.0.2.11", "192.0.2.12")
     server = PeerStatus(Endpoint("203.0.113.53", 53), PeerState.DIFFERS, 5.0, about=about)
     found = [
-        conditions.evaluate(replace(make_view(), others=(server._replace(about=each),)), []).values
+        conditions.evaluate(
+            replace(make_view(), features=(peers_web.status([server._replace(about=each)]),)), []
+        ).values
         for each in (about[:1], about)
     ]
     alerts = [Alert(key, 1.0, UNIX_NOW) for key in found[1] if key[0] == "RrdnsServersDiffer"]
