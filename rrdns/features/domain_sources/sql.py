@@ -26,7 +26,6 @@ from rrdns.features.domain_sources.sql_connection import (
     connected,
     immutable,
     is_wal_at_rest,
-    limit,
     prepare,
     read_address,
 )
@@ -38,26 +37,6 @@ if TYPE_CHECKING:
 _QUERY_SECONDS = 300.0
 _ROWS = 1000
 _SQLITE = "sqlite:///"
-_COLUMNS = "select * from (\nQUERY\n) as listed limit 0"
-# Wraps the operator's query so that PostgreSQL joins all names by newlines and returns them in 1
-# MiB chunks.
-_JOINED = """
-select rows, names, profile, substr(octets, start, 1048576) from (
-  select count(*) as rows, count(name) as names, null as profile,
-    convert_to(string_agg(name, chr(10)), 'UTF8') as octets
-  from (\nQUERY\n) as listed(name) having count(*) > 0
-) as joined, generate_series(1, coalesce(length(octets), 1), 1048576) as start
-"""
-# Like _JOINED, but grouped by the profile column, in order of first appearance.
-_JOINED_BY_PROFILE = """
-select rows, names, profile, substr(octets, start, 1048576) from (
-  select count(*) as rows, count(name) as names, profile::text as profile,
-    convert_to(string_agg(name, chr(10)), 'UTF8') as octets
-  from (
-    select *, row_number() over () as place from (\nQUERY\n) as listed(name, profile)
-  ) as placed group by profile order by min(place)
-) as joined, generate_series(1, coalesce(length(octets), 1), 1048576) as start
-"""
 _SOME = "select * from (\nQUERY\n) as listed(listed_name) where listed_name = any(%s)"
 
 
@@ -142,8 +121,7 @@ class SqlFetcher(Fetcher):
 
     def _fetch_from(self, url: "URL") -> Texts:
         with connected(url, _QUERY_SECONDS) as connection:
-            texts = self._joined(connection) if url.get_backend_name() == "postgresql" else None
-            return self._rows(connection, self._query.query) if texts is None else texts
+            return self._rows(connection, self._query.query)
 
     async def fetch_some(self, names: Sequence[str]) -> Texts | None:
         """Run the query for `names` only; return None if it fails or any name is missing."""
@@ -154,51 +132,12 @@ class SqlFetcher(Fetcher):
             return None
 
     def _fetch_some(self, names: Sequence[str]) -> Texts | None:
-        query = _SOME.replace("QUERY", self._inner_query().replace("%", "%%"))
+        inner = self._query.query.strip().removesuffix(";")
+        query = _SOME.replace("QUERY", inner.replace("%", "%%"))
         with connected(self._url(), CONNECT_SECONDS) as connection:
             texts = self._rows(connection, query, names)
         lines = {line for text in texts.values() for line in text.decode().splitlines()}
         return texts if lines.issuperset(names) else None
-
-    def _inner_query(self) -> str:
-        return self._query.query.strip().removesuffix(";")
-
-    def _joined(self, connection: "Connection") -> Texts | None:
-        """Let PostgreSQL concatenate the names, which is five times faster for a million rows.
-
-        Returns None if the query cannot be a subquery, or if a name is NULL or contains a newline.
-        The caller then reads row by row.
-        """
-        from psycopg import Error
-        from psycopg.errors import QueryCanceled
-
-        driver: Any = connection.connection.driver_connection
-        query = self._inner_query()
-        buffers, total = dict[str | None, BytesIO](), 0
-        counts: dict[str | None, int] = {}
-        try:
-            # The binary format avoids hex-encoding the bytea chunks.
-            with driver.cursor(binary=True) as cursor:
-                cursor.execute(_COLUMNS.replace("QUERY", query))
-                joined = _JOINED if len(cursor.description) < 2 else _JOINED_BY_PROFILE
-                for rows, names, profile, piece in cursor.stream(joined.replace("QUERY", query)):
-                    if names != rows:
-                        return None
-                    counts[profile] = rows
-                    total = _checked(total + len(piece))
-                    buffers.setdefault(profile, BytesIO()).write(piece)
-        except QueryCanceled:
-            raise
-        except Error:
-            # Fall back to the unwrapped query, whose error message matches what the operator wrote.
-            return None
-        finally:
-            driver.rollback()
-            limit(connection, _QUERY_SECONDS)
-        texts = {profile: text.getvalue() for profile, text in buffers.items()}
-        if any(text.count(b"\n") + 1 != counts[profile] for profile, text in texts.items()):
-            return None
-        return _by_profile({profile: _as_written(text) for profile, text in texts.items()})
 
     def _rows(self, connection: "Connection", query: str, some: Sequence[str] = ()) -> Texts:
         # The operator's query is sent unchanged: percent signs do not mark parameters.
@@ -238,10 +177,3 @@ def _by_profile(texts: Texts) -> Texts:
         profile = (written or "").strip() or None
         merged[profile] = merged[profile] + b"\n" + text if profile in merged else text
     return merged
-
-
-def _as_written(text: bytes) -> bytes:
-    """Convert newline-separated names from a database to the format of a domain file."""
-    if text.isascii() and b"#" not in text and b"\r" not in text:
-        return text
-    return written_lines(text.decode("utf-8", "replace").split("\n"))
