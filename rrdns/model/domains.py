@@ -48,7 +48,6 @@ Newer: TypeAlias = Shards[Profile | None]
 MAX_PROFILES = 1 << 16
 MAX_BLOB_BYTES = (1 << 32) - 1
 _MIN_SLOTS = 8
-_BLOCK_SLOTS = 1 << 13
 # The overlay (`newer`) may hold this many domains plus 1/32 of the map's size.
 _FEW_NEWER = 256
 _NOTHING_NEWER: Newer = Shards.of({})
@@ -230,7 +229,7 @@ class DomainMapBuilder:
 
     def __init__(self, expected: int = 0) -> None:
         self._blob = bytearray()
-        self._slots = _empty(_slots_for(expected))
+        self._slots = array("Q", [0]) * _slots_for(expected)
         # Profiles are told apart by identity; the values keep them alive, so no id is reused.
         self._numbered: dict[int, tuple[int, Profile]] = {}
         self._profiles: tuple[Profile, ...] = ()
@@ -284,7 +283,7 @@ class DomainMapBuilder:
 
     def _resize(self, count: int, end: int) -> None:
         """Rebuild the hash table with `count` slots, from the records up to blob offset `end`."""
-        slots, mask = _empty(count), count - 1
+        slots, mask = array("Q", [0]) * count, count - 1
         offset = 1
         for name in names_before(self._blob, end):
             hashed = hash(name)
@@ -298,15 +297,6 @@ class DomainMapBuilder:
 
 def _slots_for(count: int) -> int:
     return max(_MIN_SLOTS, 1 << (count * 3 // 2).bit_length())
-
-
-def _empty(count: int) -> Slots:
-    # Grow in chunks: zeroing all the memory in one call would hold the GIL for too long.
-    slots = array("Q")
-    block = bytes(8 * min(count, _BLOCK_SLOTS))
-    for _ in range(0, count, _BLOCK_SLOTS):
-        slots.frombytes(block)
-    return slots
 
 
 NO_DOMAINS = DomainMapBuilder().build()

@@ -238,11 +238,6 @@ def origin_of(data: bytes) -> tuple[str, str]:
     return profile, _text_at(data, at)[0]
 
 
-def is_from(data: bytes, profile: str, file: str) -> bool:
-    """Return whether a packed zone has this profile and file; faster than `origin_of`."""
-    return data.startswith(packed_origin(profile, file), HEAD.unpack_from(data)[3])
-
-
 def whole_of(data: bytes) -> HostedZoneInfo:
     """Decode a packed zone's trailer: its profile, its file, and the RRsets that were replaced."""
     profile, at = _text_at(data, HEAD.unpack_from(data)[3])

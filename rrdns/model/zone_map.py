@@ -10,7 +10,7 @@ from itertools import chain
 
 from rrdns.model.names import Name
 from rrdns.model.packed_zones import contents_of, origin_of, pack, whole_of
-from rrdns.model.shards import OrderedShards, Shards, differing, only_in_one
+from rrdns.model.shards import Shards, differing, only_in_one
 from rrdns.model.zones import Zone
 
 Packed = Shards[bytes]
@@ -27,7 +27,7 @@ class ZoneMap(Mapping[Name, Zone]):
     __slots__ = ("own", "packed")
 
     def __init__(self, own: Mapping[Name, Zone], packed: Packed = NOTHING_PACKED) -> None:
-        self.own = own if isinstance(own, OrderedShards) else OrderedShards.of(own)
+        self.own = own
         self.packed = packed
 
     def __len__(self) -> int:
@@ -40,9 +40,8 @@ class ZoneMap(Mapping[Name, Zone]):
         return apex in self.own or apex in self.packed
 
     def __getitem__(self, apex: Name) -> Zone:
-        own = self.own
-        if apex in own.places:
-            return own[apex]
+        if apex in self.own:
+            return self.own[apex]
         data = self.packed[apex]
         return Zone(apex, contents_of(data), whole_of(data))
 
@@ -69,9 +68,12 @@ class ZoneMap(Mapping[Name, Zone]):
         self, packed: Mapping[Name, bytes], drop: Collection[Name], own: Mapping[Name, Zone]
     ) -> "ZoneMap":
         """Return a copy with the zones of `packed` and `own`, and without those of `drop`."""
-        gone = [apex for apex in chain(drop, packed) if apex in self.own]
+        gone = {apex for apex in chain(drop, packed) if apex in self.own and apex not in own}
         removed_packed = [apex for apex in chain(drop, own) if apex in self.packed]
-        return ZoneMap(self.own.changed(own, gone), self.packed.changed(packed, removed_packed))
+        updated = {**self.own, **own} if own or gone else self.own
+        if gone:
+            updated = {apex: zone for apex, zone in updated.items() if apex not in gone}
+        return ZoneMap(updated, self.packed.changed(packed, removed_packed))
 
 
 def own_zones(zones: Mapping[Name, Zone]) -> Mapping[Name, Zone]:
@@ -84,7 +86,7 @@ def with_own(zones: Mapping[Name, Zone], replacements: Mapping[Name, Zone]) -> M
     if not replacements:
         return zones
     if isinstance(zones, ZoneMap):
-        return ZoneMap(zones.own.changed(replacements), zones.packed)
+        return ZoneMap({**zones.own, **replacements}, zones.packed)
     return {**zones, **replacements}
 
 

@@ -12,8 +12,6 @@ from concurrent.futures import Future
 from contextlib import suppress
 from typing import Any, ParamSpec, TypeVar
 
-from rrdns.process.priority import be_patient
-
 # At this niceness, background work still gets a tenth of a busy core. It must not starve, because
 # the event loop waits while it holds the GIL.
 _NICENESS = 10
@@ -59,7 +57,6 @@ async def in_background(work: Callable[P, T], *args: P.args, **kwargs: P.kwargs)
             thread = threading.get_native_id()
             niceness = max(_NICENESS, os.getpriority(os.PRIO_PROCESS, thread))
             os.setpriority(os.PRIO_PROCESS, thread, niceness)
-        be_patient()
         return work(*args, **kwargs)
 
     return await run_in_thread(run)

@@ -111,11 +111,6 @@ class Reloads(Component):
         kept, self._kept_zones = self._kept_zones, {}
         return kept
 
-    @property
-    def requested(self) -> bool:
-        """Whether a reload that `request` started is still running."""
-        return bool(self._tasks)
-
     async def settled(self) -> None:
         """Wait until no reload is running, so that `files` and `state` are consistent."""
         async with self._in_progress:

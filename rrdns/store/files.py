@@ -7,8 +7,6 @@ import time
 from collections.abc import Callable
 from pathlib import Path
 
-from rrdns.process.chunked_io import write_in_pieces
-
 
 def replace_file(
     path: Path, content: str | bytes | bytearray | Callable[[int], str], mode: int = 0o666
@@ -28,7 +26,7 @@ def replace_file(
         with os.fdopen(descriptor, "wb") as file:
             if not isinstance(content, str | bytes | bytearray):
                 content = content(os.fstat(file.fileno()).st_ino)
-            write_in_pieces(file, content.encode() if isinstance(content, str) else content)
+            file.write(content.encode() if isinstance(content, str) else content)
             file.flush()
             os.fsync(file.fileno())
         temporary.replace(path)

@@ -15,7 +15,6 @@ from zlib import crc32
 
 from rrdns.config.lists.list_log import check_syntax
 from rrdns.model.sources import API
-from rrdns.process.chunked_io import read_in_pieces, write_in_pieces
 from rrdns.store.files import replace_file, sync_directory
 from rrdns.store.guard import Guard, guard, release
 
@@ -166,7 +165,7 @@ class ListFiles:
             try:
                 with path.open("rb+") as file:
                     file.seek(size)
-                    write_in_pieces(file, text)
+                    file.write(text)
                     file.flush()
                     os.fsync(file.fileno())
                     # Update the checksum line only after the content is on disk, so that it never
@@ -216,8 +215,7 @@ def _split(path: Path) -> tuple[bytes, _Check | None, bytes]:
         if match is None:
             file.seek(len(first))
         check = None if match is None else _Check(int(match[1]), int(match[2], 16))
-        # Read the content separately: slicing many megabytes would hold the GIL for too long.
-        return first, check, read_in_pieces(file)
+        return first, check, file.read()
 
 
 def _verify(source: str, first: bytes, check: _Check | None, content: bytes) -> None:

@@ -8,7 +8,7 @@ import re
 
 from rrdns.model import names
 from rrdns.model.names import Name
-from rrdns.model.rrtypes import AAAA, META_TYPES, TXT, A, type_text
+from rrdns.model.rrtypes import AAAA, META_TYPES, A, type_text
 from rrdns.zonefile.common_rdata import plain_rdata
 from rrdns.zonefile.rare_rdata import LOOSE, rare_rdata
 
@@ -56,9 +56,6 @@ def read_rdata(rrtype: int, text: str, origin: Name) -> bytes:
     if plain is not None:
         return plain
     if not text.startswith("\\#"):
-        # dnspython would need a large part of a second to parse an oversized record.
-        if rrtype == TXT and len(text) > _MAX_BYTES and _min_txt_bytes(text) > _MAX_BYTES:
-            raise ValueError(_TOO_LONG)
         plain = rare_rdata(rrtype, text.split(), lambda name: name_from_text(name, origin))
         if plain is not None:
             return plain
@@ -73,15 +70,6 @@ def read_rdata(rrtype: int, text: str, origin: Name) -> bytes:
     if len(found) > _MAX_BYTES:
         raise ValueError(_TOO_LONG)
     return found
-
-
-def _min_txt_bytes(text: str) -> int:
-    r"""Return a lower bound for the size of a TXT record's RDATA, without parsing it.
-
-    Each pair of quotes becomes one length byte, and an escape such as ``\065`` becomes one byte.
-    """
-    blanks = sum(map(text.count, " \t\n"))
-    return len(text) - blanks - text.count('"') // 2 - 3 * text.count("\\")
 
 
 def rdata_text(rrtype: int, rdata: bytes) -> str:

@@ -8,12 +8,12 @@ import zlib
 from collections import Counter
 from collections.abc import Sequence
 from contextlib import suppress
+from io import BytesIO
 from pathlib import Path
 from typing import BinaryIO, NamedTuple
 
 from rrdns.config.sources import SourceFile
 from rrdns.model.texts import in_utf_8, is_utf_16
-from rrdns.process.chunked_io import read_in_pieces
 from rrdns.process.threads import TimeoutRunner
 
 MAX_FILE_BYTES = 128 << 20
@@ -154,9 +154,11 @@ def listing(names: Sequence[str]) -> Stamp:
 
 def read_limited(file: BinaryIO) -> bytes:
     """Return the rest of an open file or pipe; raises OSError, also if it exceeds the limit."""
-    data = read_in_pieces(file, MAX_FILE_BYTES)
-    _check_size(len(data))
-    return data
+    content = BytesIO()
+    while piece := file.read(_SMALL_BYTES):
+        content.write(piece)
+        _check_size(content.tell())
+    return content.getvalue()
 
 
 def read_bytes(path: str | os.PathLike[str]) -> bytes:

@@ -25,7 +25,6 @@ MAX_REPORTED = 100
 # holds the GIL for less than a millisecond.
 _PIECE_BYTES = 32_768
 _SMALLER_BYTES = 1024
-_COUNTED_BYTES = 1 << 18
 _MAX_PARENTS = 1000
 _WRITTEN = 1000
 # The maximum length of a line without its comment. It is above the length of any valid name in
@@ -145,12 +144,7 @@ def _stripped(line: bytes) -> bytes:
 
 def count_lines(data: bytes) -> int:
     """Return an upper estimate of the number of domains in a file."""
-    # Count in chunks, so that the GIL is not held for long.
-    lines = sum(
-        data.count(b"\n", start, start + _COUNTED_BYTES)
-        for start in range(0, len(data), _COUNTED_BYTES)
-    )
-    return min(lines, len(data) // 4) + 1
+    return min(data.count(b"\n"), len(data) // 4) + 1
 
 
 def as_lines(names: Iterable[Name]) -> Iterator[bytes]:

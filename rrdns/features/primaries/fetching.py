@@ -1,4 +1,4 @@
-"""Limits concurrent zone transfers, and runs large ones on a separate event loop."""
+"""Limits concurrent zone transfers, and runs them on a separate event loop."""
 
 import asyncio
 import time
@@ -12,9 +12,6 @@ from rrdns.model.names import Name
 from rrdns.process.loop_thread import EventLoopThread
 
 _AT_ONCE = 10
-# A single zone up to this size is transferred on the main event loop, because that is faster than
-# waking the transfer thread.
-_SMALL_BYTES = 8192
 # After the primaries were unreachable, fail their transfers at once for this long instead of
 # letting each zone time out.
 _AWAY_SECONDS = 10.0
@@ -75,11 +72,9 @@ class PrimaryFetches:
                 until, text = self._away.get(source.primaries, (0.0, ""))
                 if time.monotonic() < until:
                     raise PrimariesUnreachableError(text)
-                fetching = self._fetch(name, primaries, held, bounds)
-                if self._in_progress == 1 and 0 < len(held.octets or b"") <= _SMALL_BYTES:
-                    fetched = await fetching
-                else:
-                    fetched = await self._on_loop_thread(fetching)
+                version = None if held.accepts_any_serial(time.monotonic()) else held.version
+                fetching = fetch(name, primaries, version, bounds, self._mute)
+                fetched = await self._on_loop_thread(fetching)
                 self.is_back(source)
                 return fetched
         except TransferError as error:
@@ -98,9 +93,3 @@ class PrimaryFetches:
             self._loop_thread = EventLoopThread("transfers", lambda _: None)
             await self._loop_thread.start()
         return await self._loop_thread.run(fetching)
-
-    async def _fetch(
-        self, name: Name, primaries: list[Primary], held: PrimaryZone, bounds: PrimarySettings
-    ) -> TransferResult:
-        known = None if held.accepts_any_serial(time.monotonic()) else held.version
-        return await fetch(name, primaries, known, bounds, self._mute)

@@ -41,8 +41,6 @@ _log = logging.getLogger("rrdns.sources")
 _PAUSE_SECONDS = 0.2
 # After a start, saved zones are refreshed at this rate, as in BIND.
 _FIRST_PER_SECOND = 20
-# Up to this many RRsets, building a zone's answers is faster than starting a thread.
-_FEW_SETS = 100
 
 
 def _file(config: Config) -> PrimariesFile | None:
@@ -319,22 +317,10 @@ class Primaries(Component):
                 members = self.zones.members
                 make = partial(self.zones.changed, batch=batch, refused=refused)
                 try:
-                    await self._publisher.revise(make, is_quick=self._is_quick(batch))
+                    await self._publisher.revise(make)
                 except Exception as error:
                     _log.exception("event=zones_not_published")
                     refused.update(dict.fromkeys(batch, f"it cannot be published: {error}"))
                     self.zones.held.update(before)
                     self.zones.members = members
         return refused.get(name)
-
-    def _is_quick(self, batch: Mapping[Name, Version | None]) -> bool:
-        """Return whether these are small unsigned zones, and nothing else comes from primaries."""
-        signed = self._publisher.config.signed
-        return len(self._tasks) == 1 and all(
-            version is not None
-            and len(version.rrsets) <= _FEW_SETS
-            and (feed := self._feeds.get(name)) is not None
-            and signed.isdisjoint((name, feed.profile))
-            and name != feed.catalog
-            for name, version in batch.items()
-        )

@@ -10,7 +10,7 @@ from hashlib import blake2b
 from rrdns.features.secondaries.model import Catalog
 from rrdns.features.secondaries.streams import encode
 from rrdns.model.names import ROOT, Name, Prefix
-from rrdns.model.rrtypes import CLASS_IN, NS, PTR, SOA, TXT
+from rrdns.model.rrtypes import NS, PTR, SOA, TXT
 from rrdns.model.zones import RRset
 
 ZONES = b"\x05zones"
@@ -64,17 +64,12 @@ def member(name: Name, group: str | None) -> Iterator[tuple[Prefix, RRset]]:
 
 
 def encoded(names: Iterable[Name], group: str | None, apex: bytes) -> Iterator[bytes]:
-    """Yield a catalog's records except the SOA in wire format, faster than `streams.encode`."""
+    """Yield a catalog's records except the SOA in wire format."""
     yield from encode(b"", RRset(NS, _TTL_SECONDS, (_INVALID,)), apex)
     yield from encode(VERSION, RRset(TXT, _TTL_SECONDS, (b"\x012",)), apex)
-    if group is not None:
-        for name in names:
-            for owner, rrset in member(name, group):
-                yield from encode(owner, rrset, apex)
-        return
-    head = ZONES + apex + struct.pack("!HHI", PTR, CLASS_IN, _TTL_SECONDS)
     for name in names:
-        yield _label(name) + head + len(name).to_bytes(2, "big") + name
+        for owner, rrset in member(name, group):
+            yield from encode(owner, rrset, apex)
 
 
 def _label(name: Name) -> bytes:

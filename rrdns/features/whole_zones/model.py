@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, NamedTuple, TypeAlias
 from rrdns.config.zones import FileRecords
 from rrdns.model.errors import Problem, Severity
 from rrdns.model.names import Name
-from rrdns.model.packed_zones import is_from, origin_of
+from rrdns.model.packed_zones import origin_of
 from rrdns.model.sources import SourceState
 from rrdns.model.zone_map import ZoneMap, packed_zones
 from rrdns.model.zones import Zone
@@ -89,7 +89,7 @@ class PreviousLoad:
         if apex is None or self.terms.get(profile) != terms:
             return None
         data = packed_zones(self.zones).get(apex)
-        return None if data is None or not is_from(data, profile, file) else (apex, data, False)
+        return None if data is None or origin_of(data) != (profile, file) else (apex, data, False)
 
 
 class KnownFile(NamedTuple):

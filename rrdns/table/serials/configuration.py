@@ -133,13 +133,10 @@ def _renewed_zones(
 ) -> Mapping[Name, Zone]:
     if zones is served:
         return zones
-    own: Mapping[Name, Zone] = {
+    own = {
         apex: _renewed_zone(zone, served.get(apex), unix_now)
         for apex, zone in own_zones(zones).items()
     }
-    if isinstance(served, ZoneMap):
-        own = served.own.replaced(own)
-
     loaded, before = packed_zones(zones), packed_zones(served)
     put: dict[Name, bytes] = {}
     drop: list[Name] = []

@@ -10,7 +10,6 @@ from rrdns.model.names import Prefix
 from rrdns.model.packed_zones import (
     contents_of,
     find,
-    is_from,
     origin_of,
     pack,
     whole_of,
@@ -38,8 +37,6 @@ def test_contents_are_read_as_they_were_packed(contents: Contents) -> None:
     assert found.has_wildcards == contents.has_wildcards
     assert whole_of(data) == WHOLE
     assert origin_of(data) == (WHOLE.profile, WHOLE.file)
-    assert is_from(data, WHOLE.profile, WHOLE.file)
-    assert not is_from(data, WHOLE.profile, WHOLE.file[:-1])
 
 
 def test_a_set_may_have_more_records_than_any_answer() -> None:

@@ -7,7 +7,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from rrdns.process.priority import be_patient, be_prompt
+from rrdns.process.priority import be_prompt
 
 
 def test_a_thread_gets_other_slices_and_keeps_its_priority() -> None:
@@ -16,7 +16,7 @@ def test_a_thread_gets_other_slices_and_keeps_its_priority() -> None:
     def run() -> None:
         # Use the lowest priority, which an ordinary user can set even if the tests run under nice.
         os.setpriority(os.PRIO_PROCESS, threading.get_native_id(), 19)
-        found.append(be_prompt() and be_patient())
+        found.append(be_prompt())
         found.append(os.getpriority(os.PRIO_PROCESS, threading.get_native_id()))
 
     thread = threading.Thread(target=run)

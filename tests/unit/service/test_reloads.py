@@ -94,7 +94,7 @@ async def test_sighup_reloads(stage: Stage) -> None:
         generation = service.view().generation
         os.kill(os.getpid(), signal.SIGHUP)
         await until(lambda: service.view().generation > generation, "the reload")
-        await until(lambda: not service.reloads.requested, "the end of the reload")
+        await service.reloads.settled()
 
 
 async def test_a_node_that_a_reload_adds_waits_for_its_verdict(stage: Stage) -> None:

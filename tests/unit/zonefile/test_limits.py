@@ -3,7 +3,7 @@
 import pytest
 
 from rrdns.model.names import from_text, to_text
-from rrdns.zonefile import any_rdata, exports, limits, lines, reader
+from rrdns.zonefile import exports, limits, lines, reader
 from rrdns.zonefile.lines import entries
 from rrdns.zonefile.reader import read_zone, seconds
 
@@ -216,8 +216,7 @@ def test_line_numbers_hold_after_a_record_of_very_many_lines(end):
     assert [(each.line, each.problem) for each in found] == [(1, lines.TOO_LONG), (10_003, None)]
 
 
-def test_an_oversized_txt_record_is_refused_unparsed(monkeypatch):
-    monkeypatch.delattr(any_rdata, "read_any")
+def test_an_oversized_txt_record_is_refused():
     (error,) = errors(read("a TXT " + '"a" ' * 32_768))
     assert "longer than the limit of 65280 bytes" in error
 

@@ -79,7 +79,7 @@ async def test_primaries_that_are_away_are_left_alone_for_a_while(
 
 
 @pytest.mark.parametrize("octets", [1, 10_000])
-async def test_one_small_zone_waits_for_no_other_thread(
+async def test_a_transfer_does_not_run_on_the_main_event_loop(
     monkeypatch: pytest.MonkeyPatch, octets: int
 ) -> None:
     asking = Asking(monkeypatch)
@@ -87,5 +87,5 @@ async def test_one_small_zone_waits_for_no_other_thread(
     version = Version(soa, {(b"", TXT): RRset(TXT, 60, (bytes(octets),))})
     asking.held = PrimaryZone().taken(version, time.monotonic())
     await asking.ask("shop.test")
-    assert asking.threads == {current_thread().name if octets == 1 else "transfers"}
+    assert asking.threads == {"transfers"}
     await asking.fetches.stop()
