@@ -14,7 +14,7 @@ def main() -> None:
         signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGHUP])
     if {"probe", "tlsa"} & set(sys.argv):
         # Set OpenSSL's environment now: OpenSSL reads its configuration only once, on first use.
-        from rrdns.prober.spawn import prepare_handshakes
+        from rrdns.prober.openssl_config import prepare_handshakes
 
         prepare_handshakes(os.environ)
     from rrdns.cli import main as run

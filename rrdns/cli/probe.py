@@ -4,6 +4,7 @@ import asyncio
 import ipaddress
 import sys
 from collections.abc import Collection, Mapping
+from dataclasses import replace
 from typing import Any, NamedTuple
 
 import click
@@ -12,13 +13,15 @@ from rrdns.cli import client
 from rrdns.cli.completion import complete_nodes
 from rrdns.cli.options import config_option, json_option, print_json
 from rrdns.config.files.loader import load
-from rrdns.health.transaction import judge_transaction
+from rrdns.health.state import new_state
 from rrdns.model.errors import RrdnsError
-from rrdns.model.targets import Check, CheckKind, Outcome, Reason, Sample, Target
-from rrdns.prober.command_check import CommandRunner
-from rrdns.prober.host_names import probe_hosts
-from rrdns.prober.hostname import full_host_name
-from rrdns.prober.slow_probes import Transcript, probe_agent, probe_command, probe_transaction
+from rrdns.model.targets import Check, CheckKind, ProbeResult, Reason, Sample, Target
+from rrdns.prober.agent_check import check_agent
+from rrdns.prober.certificate_check import probe_hosts
+from rrdns.prober.command_check import CommandRunner, check_command
+from rrdns.prober.helo_name import full_host_name
+from rrdns.prober.probe import Transcript
+from rrdns.prober.transaction_check import check_transaction
 from rrdns.web.targets import ConfiguredTargets, Subject, checked, read_document
 
 EXIT_FAILED = 1
@@ -30,7 +33,7 @@ class CheckRun(NamedTuple):
     """The outcome and the transcript of one check."""
 
     kind: CheckKind
-    outcome: Outcome
+    result: ProbeResult
     transcript: Transcript
 
 
@@ -140,26 +143,26 @@ async def _probe_one(
     if settings.check is not Check.NONE:
         lines: Transcript = []
         result = await probe_hosts(target, helo=helo, transcript=lines)
-        probed.append(CheckRun(CheckKind.FAST, Outcome(result), lines))
+        probed.append(CheckRun(CheckKind.FAST, result, lines))
     # As in the server, skip the transaction check if the fast check failed.
-    if settings.transaction and all(each.outcome.result.ok for each in probed):
+    if settings.transaction and all(each.result.ok for each in probed):
         lines = []
-        result = await probe_transaction(target, settings.transaction, helo, lines)
-        outcome = judge_transaction(result, settings.transaction, settings.check, refused)
+        state = replace(new_state(settings, 0.0), refused_samples=frozenset(refused))
+        outcome = await check_transaction(target, state, helo, transcript=lines)
         probed.append(CheckRun(CheckKind.TRANSACTION, outcome, lines))
     if settings.agent:
         lines = []
-        outcome = await probe_agent(target, settings.agent, lines)
+        outcome = await check_agent(target, lines)
         probed.append(CheckRun(CheckKind.AGENT, outcome, lines))
     if settings.command:
         lines = []
-        outcome = await probe_command(target, settings.command, runner, lines)
+        outcome = await check_command(target, runner, lines)
         probed.append(CheckRun(CheckKind.COMMAND, outcome, lines))
     return probed
 
 
 def _has_failed(probed: CheckRun) -> bool:
-    result = probed.outcome.result
+    result = probed.result
     return not result.ok if probed.kind is CheckKind.FAST else result.reason.is_failure
 
 
@@ -174,7 +177,8 @@ def _address_entry(subject: Subject, checks: list[CheckRun]) -> dict[str, Any]:
 
 
 def _check_entry(probed: CheckRun) -> dict[str, Any]:
-    result, caution, caution_text = probed.outcome
+    result = probed.result
+    caution, caution_text = result.warning or (None, "")
     return {
         "check": probed.kind,
         "ok": not _has_failed(probed),
@@ -192,7 +196,8 @@ def _check_entry(probed: CheckRun) -> dict[str, Any]:
 
 
 def _show(subject: Subject, probed: CheckRun) -> None:
-    result, caution, caution_text = probed.outcome
+    result = probed.result
+    caution, caution_text = result.warning or (None, "")
     outcome = str(result.reason) + (f" in {result.phase}" if result.phase else "")
     if probed.kind is CheckKind.FAST:
         click.echo(f"{subject}: {outcome}")

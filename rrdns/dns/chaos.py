@@ -66,7 +66,7 @@ def _states(snapshot: Snapshot) -> list[bytes]:
 
 def _state(choice: Choice) -> str:
     member, override = choice.member, choice.override
-    line = f"{member.node}/{member.role} {member.target.address} {choice.health}"
+    line = f"{member.node}/{member.role} {member.target.address} {choice.assessment.label}"
     if override is None:
         return line
     until = "" if override.until is None else f" until={override.until:.0f}"

@@ -1,7 +1,11 @@
 """Flap damping: a target that fails repeatedly must pass its checks for a while to return.
 
-Pure functions over a frozen value; docs/health.md states the rules. Times are arguments, in seconds
-of one monotonic clock. `selection/` decides whether a host can do without a damped target.
+A target is held if it goes down again soon after it returned, or if its checks fail intermittently:
+more than `fall` times within the window, or `fall` times before it goes down. Each failed check
+restarts a hold, and each further hold lasts twice as long.
+
+Pure functions over a frozen value. Times are arguments, in seconds of one monotonic clock.
+`selection/` decides whether a host can do without a damped target.
 """
 
 from typing import Final, NamedTuple
@@ -32,7 +36,7 @@ class Flaps(NamedTuple):
     - `down_since` is when the target went down; None while it is up.
     - `is_failing` is true if its last check failed.
     - `falls` are the times at which it went down.
-    - `lapses` are the times at which checks began to fail while it was up.
+    - `glitches` are the times at which checks began to fail while it was up.
     - `returned_at` is when it last came up, or when its last hold ended.
     - `holds` counts consecutive holds.
     - `held_until` is when the current hold ends if no further check fails.
@@ -41,7 +45,7 @@ class Flaps(NamedTuple):
     down_since: float | None = None
     is_failing: bool = False
     falls: tuple[float, ...] = ()
-    lapses: tuple[float, ...] = ()
+    glitches: tuple[float, ...] = ()
     returned_at: float | None = None
     holds: int = 0
     held_until: float | None = None
@@ -53,10 +57,10 @@ class Flaps(NamedTuple):
 
 
 class Observation(NamedTuple):
-    """A target's health check results since the previous observation.
+    """A target's state after one health check result.
 
-    - `has_failed` is true if any of these checks failed.
-    - `is_failing` is true if the last check failed.
+    - `has_failed` is true if this result is a failure.
+    - `is_failing` is true if the last fast check failed.
     """
 
     is_down: bool
@@ -73,16 +77,16 @@ def observe(flaps: Flaps, seen: Observation, now: float, settings: ProbeSettings
     was_down = flaps.down_since is not None
     if seen.is_down and not was_down:
         flaps = flaps._replace(down_since=now, falls=(*flaps.falls[1 - _ALERT_FALLS :], now))
-        if len(flaps.lapses) >= max(2, settings.fall):
-            flaps = _hold_for_lapses(flaps, now, settings)
+        if len(flaps.glitches) >= max(2, settings.fall):
+            flaps = _hold_for_glitches(flaps, now, settings)
         elif flaps.returned_at is not None:
             flaps = _hold(flaps, now, settings)
     elif was_down and not seen.is_down:
-        flaps = flaps._replace(down_since=None, returned_at=now, lapses=())
+        flaps = flaps._replace(down_since=None, returned_at=now, glitches=())
     elif seen.has_failed and not (was_down or flaps.is_failing):
-        flaps = flaps._replace(lapses=(*flaps.lapses[-settings.fall :], now))
-        if len(flaps.lapses) > settings.fall:
-            flaps = _hold_for_lapses(flaps, now, settings)
+        flaps = flaps._replace(glitches=(*flaps.glitches[-settings.fall :], now))
+        if len(flaps.glitches) > settings.fall:
+            flaps = _hold_for_glitches(flaps, now, settings)
     if flaps.held_until is not None and (was_down or seen.has_failed):
         flaps = _hold(flaps, now, settings)
     return flaps._replace(is_failing=seen.is_failing)
@@ -99,7 +103,7 @@ def _hold(flaps: Flaps, now: float, settings: ProbeSettings) -> Flaps:
     return flaps._replace(holds=holds, held_until=now + seconds)
 
 
-def _hold_for_lapses(flaps: Flaps, now: float, settings: ProbeSettings) -> Flaps:
+def _hold_for_glitches(flaps: Flaps, now: float, settings: ProbeSettings) -> Flaps:
     """Damp a target with intermittent failures, starting at twice the shortest damping period.
 
     A target that fails one check in five would often get through the shortest period by chance.
@@ -123,5 +127,5 @@ def _aged(flaps: Flaps, now: float, settings: ProbeSettings) -> Flaps:
     window = _WINDOW_INTERVALS * settings.interval_seconds
     return flaps._replace(
         falls=tuple(at for at in flaps.falls if now - at <= _ALERT_SECONDS),
-        lapses=tuple(at for at in flaps.lapses if now - at <= window),
+        glitches=tuple(at for at in flaps.glitches if now - at <= window),
     )

@@ -4,20 +4,16 @@ The callers do the logging.
 """
 
 import json
+from collections.abc import Iterator
 
-from rrdns.health.combined import CheckWarning, failure
 from rrdns.health.state import TargetState
-from rrdns.model.targets import CheckKind, ProbeResult, Target, TargetKey
-
-
-def describe_key(key: TargetKey) -> str:
-    """Return the key=value pairs that identify a target in the log."""
-    return f"address={key.address} port={key.port} check={key.check}"
+from rrdns.model.targets import CheckKind, ProbeResult, Target, Verdict
 
 
 def describe_target(target: Target, used_by: str = "") -> str:
     """Return the log text for a target, with the nodes that use it if they are known."""
-    described = describe_key(target.key)
+    key = target.key
+    described = f"address={key.address} port={key.port} check={key.check}"
     return f"{described} used_by={_value(used_by)}" if used_by else described
 
 
@@ -33,32 +29,37 @@ def describe_result(result: ProbeResult) -> str:
     return " ".join(words)
 
 
-def describe_change(before: TargetState, after: TargetState) -> str:
-    """Return the log text for a state change: how long the old state lasted, and the result."""
+def change_events(
+    target: str, before: TargetState, after: TargetState
+) -> Iterator[tuple[bool, str]]:
+    """Yield each event between two assessments of a target: whether it is a warning, its text."""
+    old, new = before.assessment, after.assessment
+    if new.verdict is not old.verdict:
+        is_warning = new.verdict is not Verdict.UP
+        yield is_warning, f"event=target_state {target} {_describe_change(before, after)}"
+    left, back = new.invalid_for - old.invalid_for, old.invalid_for - new.invalid_for
+    if left or back:
+        changes = (("left", left), ("back", back))
+        words = " ".join(f"{key}={','.join(sorted(hosts))}" for key, hosts in changes if hosts)
+        yield True, f"event=target_fits {target} {words}"
+    if new.is_damped and not old.is_damped:
+        text = "the address is flapping, and must pass its checks for a while to count as healthy"
+        yield True, f"event=target_damped {target}: {text}"
+    elif old.is_damped and not new.is_damped:
+        yield False, f"event=target_undamped {target}"
+
+
+def _describe_change(before: TargetState, after: TargetState) -> str:
+    """Return the log text for a new verdict: how long the old one lasted, and the result."""
     words = f"state={after.verdict} was={before.verdict}"
     words += f" was_seconds={after.since - before.since:.3f}"
-    if after.renewed_at is None and before.renewed_at is not None:
-        words += f" unrenewed_seconds={after.since - before.renewed_at:.3f}"
-    result = after.last
-    if (cause := failure(after)) and cause.check is not CheckKind.FAST:
-        words += f" failed={cause.check}"
-        result = cause.result
+    if after.fast.renewed_at is None and before.fast.renewed_at is not None:
+        words += f" unrenewed_seconds={after.since - before.fast.renewed_at:.3f}"
+    result = after.fast.last
+    if (kind := next(iter(after.failed), CheckKind.FAST)) is not CheckKind.FAST:
+        words += f" failed={kind}"
+        result = after.checks[kind].failure
     return f"{words} {describe_result(result)}" if result is not None else words
-
-
-def describe_warning(warning: CheckWarning) -> str:
-    """Return the key=value pairs that describe a health check warning in the log."""
-    return f"kind={warning.check} warning={warning.caution} text={json.dumps(warning.text)}"
-
-
-def describe_fits(before: TargetState, after: TargetState) -> str:
-    """Return log text naming the hosts whose certificate match changed; "" if none did."""
-    words = []
-    if left := after.unfit - before.unfit:
-        words.append(f"left={','.join(sorted(left))}")
-    if back := before.unfit - after.unfit:
-        words.append(f"back={','.join(sorted(back))}")
-    return " ".join(words)
 
 
 def _value(text: str) -> str:

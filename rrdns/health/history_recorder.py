@@ -21,12 +21,12 @@ from rrdns.health.history import (
     Place,
     Subject,
 )
-from rrdns.model.conditions import ORDINARY, Conditions
+from rrdns.model.assessment import Failure
 from rrdns.model.hosts import Choice, Host, Member, Selection
 from rrdns.model.names import to_text
 from rrdns.model.shards import differing
 from rrdns.model.snapshot import HostAnswer, HostKey, Snapshot
-from rrdns.model.targets import Health, TargetKey, Verdict
+from rrdns.model.targets import TargetKey, Verdict
 
 # Limits on the number of finished events. Ongoing events are bounded by the size of the
 # configuration.
@@ -107,7 +107,7 @@ class HistoryRecorder:
         for key in changed_hosts:
             self._host_counts.subtract(self._problems_by_host.pop(key, ()))
             if key in after:
-                problems = set(_problems(after[key].selection, snapshot.conditions))
+                problems = set(_problems(after[key].selection))
                 self._problems_by_host[key] = problems
                 self._host_counts.update(problems)
         self._host_counts = +self._host_counts
@@ -209,11 +209,10 @@ def _merge_closest(events: list[Event]) -> None:
     ]
 
 
-def _problems(selection: Selection, conditions: Conditions) -> Iterator[_Problem]:
+def _problems(selection: Selection) -> Iterator[_Problem]:
     for choice in selection.choices:
-        is_fine = choice.health is Health.UP and choice.override is None and not choice.is_held_out
-        if not is_fine:
-            yield _address_problem(choice, conditions)
+        if choice.assessment.verdict is not Verdict.UP or choice.override or choice.is_held_out:
+            yield _address_problem(choice)
     if selection.failopen or selection.degraded:
         host, family = to_text(selection.host.name), str(selection.family)
         if selection.failopen:
@@ -226,18 +225,18 @@ def _problems(selection: Selection, conditions: Conditions) -> Iterator[_Problem
         yield _Problem(subject, reason)
 
 
-def _address_problem(choice: Choice, conditions: Conditions) -> _Problem:
+def _address_problem(choice: Choice) -> _Problem:
     place, key = _place(choice.member), choice.member.target.key
     if (override := choice.override) is not None:
         kind = Kind.DRAIN if override.state is Verdict.DOWN else Kind.FORCED_UP
         return _Problem(Subject(kind, place), override.reason)
     if choice.is_held_out:
         return _Problem(Subject(Kind.HELD_OUT, place), "flap damping")
-    if choice.health is Health.UNFIT:
+    if Failure.CERTIFICATE in choice.assessment.failures:
         return _Problem(Subject(Kind.INVALID_CERTIFICATE, place), "not valid for an MX host")
-    if choice.health is not Health.DOWN:
+    if choice.assessment.verdict is not Verdict.DOWN:
         return _Problem(Subject(Kind.UNCHECKED, place), "no health check result")
-    if conditions.get(key, ORDINARY).is_draining:
+    if choice.assessment.is_draining:
         return _Problem(Subject(Kind.DRAIN, place), target=key)
     return _Problem(Subject(Kind.OUTAGE, place), target=key)
 

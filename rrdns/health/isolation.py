@@ -21,9 +21,9 @@ _CALM_SECONDS = 3.0
 class RecoveryStage(Enum):
     """The stage of recovery from a possible network outage.
 
-    - DARK: all targets are down.
-    - DAWN: a health check has passed again.
-    - DAY: all verdicts are confirmed.
+    - ISOLATED: all targets are down.
+    - RECOVERING: a health check has passed again.
+    - NORMAL: all verdicts are confirmed.
     """
 
     ISOLATED = auto()
@@ -55,7 +55,8 @@ def blindness(before: Blindness | None, states: Collection[TargetState]) -> Blin
     The condition starts when all checks fail with a local error. It lasts until a target responds:
     a timeout does not end it, because it may have the same cause.
     """
-    last = [(state.last, state.last_at or 0.0) for state in states if state.last is not None]
+    checks = (state.fast for state in states)
+    last = [(check.last, check.last_at or 0.0) for check in checks if check.last is not None]
     reasons = Counter(one.text or "" for one, _ in last if one.reason is Reason.LOCAL)
     silent = sum(one.reason is Reason.TIMEOUT for one, _ in last) if before is not None else 0
     if not reasons or reasons.total() + silent < len(last):
@@ -67,12 +68,13 @@ def blindness(before: Blindness | None, states: Collection[TargetState]) -> Blin
 def recovery_state(before: RecoveryState, states: Collection[TargetState]) -> RecoveryState:
     """Return the stage of recovery from a network outage, updated with the current states.
 
-    Recovery is complete (DAY) once every target's state is confirmed by a health check that started
-    at least _CALM_SECONDS after the first passing check (DAWN).
+    Recovery is complete once every target's state is confirmed by a health check that started
+    at least _CALM_SECONDS after the first passing check.
     """
     if is_nothing_up(states):
         return RecoveryState(
-            RecoveryStage.ISOLATED, max((state.last_at or 0.0 for state in states), default=0.0)
+            RecoveryStage.ISOLATED,
+            max((state.fast.last_at or 0.0 for state in states), default=0.0),
         )
     recovery = before
     if recovery.stage is RecoveryStage.ISOLATED:
@@ -90,17 +92,19 @@ def recovery_state(before: RecoveryState, states: Collection[TargetState]) -> Re
 
 def is_nothing_up(states: Collection[TargetState]) -> bool:
     """Return whether all checked targets are down, so that DNS fails open or uses fallbacks."""
-    return all(state.verdict is Verdict.DOWN for state in states if state.last is not None)
+    return all(state.verdict is Verdict.DOWN for state in states if state.fast.last is not None)
 
 
 def _passed_at(state: TargetState) -> float:
     """Return the end time of a target's last health check if that check passed, else 0."""
-    return state.last_at or 0.0 if state.last is not None and state.last.ok else 0.0
+    fast = state.fast
+    return fast.last_at or 0.0 if fast.last is not None and fast.last.ok else 0.0
 
 
 def _is_open(state: TargetState, since: float) -> bool:
     """Return whether the verdict still awaits confirmation by a check begun after `since`."""
-    if state.last is None:
+    fast = state.fast
+    if fast.last is None:
         return False
-    began = (state.last_at or 0.0) - sum(state.last.seconds.values())
-    return began <= since or state.last.ok is not (state.fast_verdict is Verdict.UP)
+    began = (fast.last_at or 0.0) - sum(fast.last.seconds.values())
+    return began <= since or fast.last.ok is not (fast.verdict is Verdict.UP)

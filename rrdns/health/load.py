@@ -1,7 +1,7 @@
 """Detects overload: a node at capacity replies 421 to some checks, and passes others.
 
-Pure functions over a frozen value; docs/health.md states the rules. Times are arguments, in seconds
-of one monotonic clock. `selection/` compares the nodes of a host.
+Pure functions over a frozen value. Times are arguments, in seconds of one monotonic clock.
+`selection/` compares the nodes of a host, and keeps a full node if most others are busy too.
 """
 
 from typing import Final, NamedTuple

@@ -1,179 +1,146 @@
-"""The state machine of one target: results in, verdicts out.
+"""The state of one target: check results in, an assessment out.
 
 Pure functions over a frozen value. Times are arguments, in seconds of one monotonic clock. The
-package `prober/` produces the results, and `selection/` decides what a verdict means for DNS.
+package `prober/` produces the results, and `selection/` decides what an assessment means for DNS.
 """
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field, replace
+from typing import Final
 
-from rrdns.health.slowdown import Slowdown, next_slowdown, slowed_seconds
+from rrdns.health import damping, load
+from rrdns.health.assess import Checks, assess
+from rrdns.health.check_state import (
+    UNCHECKED,
+    CheckState,
+    after_result,
+    counted,
+    pace_seconds,
+    rules,
+    valid_seconds,
+)
+from rrdns.health.damping import STEADY, Flaps, Observation
+from rrdns.health.load import IDLE, Load
+from rrdns.model.assessment import UNASSESSED, Assessment
 from rrdns.model.targets import (
     Caution,
     Check,
     CheckKind,
+    CheckWarning,
     Dane,
-    Health,
     ProbeResult,
     ProbeSettings,
     Reason,
     Sample,
+    Target,
+    TargetKey,
     Verdict,
 )
 
-# The most replies that a probe waits for after the greeting, counting the fallback to HELO and the
-# TLS handshake. Must match `smtp/steps.py`, which is in the same layer and cannot be imported.
-_REPLIES = {
-    Check.NONE: 0,
-    Check.TCP: 0,
-    Check.BANNER: 0,
-    Check.EHLO: 2,
-    Check.STARTTLS: 5,
-    Check.RCPT: 4,
-}
-_INTERVALS_BEFORE_LAPSE = 3
-# While a node rate-limits the probes, its health state stays valid for this much longer: the rate
+# While a node rate-limits the probes, its verdict stays valid for this much longer: the rate
 # limit's window (usually a minute) plus one backed-off check interval.
-_RATE_LIMIT_SECONDS = 90.0
+_RATE_LIMIT_SECONDS: Final = 90.0
+# The failures that count for flap damping. TLS errors are left out: they are not intermittent.
+_FLAP_REASONS: Final = frozenset(
+    {Reason.UNREACHABLE, Reason.TIMEOUT, Reason.BUSY, Reason.REJECTED, Reason.PROTOCOL}
+)
+_FAST_STEPS: Final = {
+    Check.TCP: ("tcp",),
+    Check.BANNER: ("tcp", "banner"),
+    Check.EHLO: ("tcp", "banner", "ehlo"),
+    Check.STARTTLS: ("tcp", "banner", "ehlo", "starttls"),
+    Check.RCPT: ("tcp", "banner", "ehlo", "mail", "rcpt"),
+}
 
 
-@dataclass(frozen=True, slots=True)
-class CertificateMatches:
-    """Counts consecutive certificate matches or mismatches for one host (name and TLSA records).
-
-    `is_out` means that the target is removed from this host's DNS answers.
-    """
-
-    matches: int = 0
-    mismatches: int = 0
-    is_out: bool = False
-
-
-@dataclass(frozen=True, slots=True)
-class CheckState:
-    """The state of a transaction, agent or command check; `combined.py` has the transitions.
-
-    `failure` is the result that holds the check down, and is None for any other verdict.
-    """
-
-    verdict: Verdict = Verdict.UNKNOWN
-    successes: int = 0
-    failures: int = 0
-    failure: ProbeResult | None = None
-    last: ProbeResult | None = None
-    last_at: float | None = None
-    caution: Caution | None = None
-    caution_text: str = ""
-    slowdown: Slowdown | None = None
-
-
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True)
 class TargetState:
     """The state of one target.
 
-    - `verdict` combines all checks.
     - `since` is when the verdict last changed.
-    - `slow` has the states of the transaction, agent and command checks.
-    - `fast` is the fast check's own verdict if that differs from `verdict`.
+    - `checks` has the state of each configured check, the fast one first.
+    - `certificates` has a state for each host name, where `verify` or `dane: require` applies.
     - `refused_samples` are the test messages that the target has ever refused.
-    - `added_by_reload` is true from the reload that added the target until its first verdict.
-    - `fits` has the certificate matches by host, where `verify` or `dane: require` applies.
-
-    These fields describe the fast check only:
-
-    - `successes` and `failures` count consecutive results. One of them is always 0.
-    - `last` is the latest result, even if it is a local error. `last_at` is its time.
-    - `renewed_at` is the time of the latest result that counted. It is None before the first
-      result, and after the verdict has expired.
+    - `override` is the state that an operator has forced, and `override_at` when that last changed.
     """
 
-    verdict: Verdict
     since: float
-    successes: int = 0
-    failures: int = 0
-    last: ProbeResult | None = None
-    last_at: float | None = None
-    added_by_reload: bool = False
-    renewed_at: float | None = None
-    fits: Mapping[str, CertificateMatches] = field(default_factory=dict)
-    slowdown: Slowdown | None = None
-    fast: Verdict | None = None
+    assessment: Assessment = UNASSESSED
+    checks: Checks = field(default_factory=dict)
+    certificates: Mapping[str, CheckState] = field(default_factory=dict)
     refused_samples: frozenset[Sample] = frozenset()
-    slow: Mapping[CheckKind, CheckState] = field(default_factory=dict)
+    flaps: Flaps = STEADY
+    load: Load = IDLE
+    override: Verdict | None = None
+    override_at: float = float("-inf")
 
     @property
-    def fast_verdict(self) -> Verdict:
-        """The verdict of the fast check alone."""
-        return self.fast or self.verdict
+    def verdict(self) -> Verdict:
+        """The verdict of all checks together."""
+        return self.assessment.verdict
 
     @property
-    def awaits_slow_check(self) -> bool:
-        """Whether a slow check has no first result yet, or is confirming its first failure."""
-        return any(
-            check.verdict is Verdict.UNKNOWN and (check.last is None or check.failures)
-            for check in self.slow.values()
-        )
+    def fast(self) -> CheckState:
+        """The state of the fast check; UNCHECKED with `check: none`."""
+        return self.checks.get(CheckKind.FAST, UNCHECKED)
 
     @property
-    def unfit(self) -> frozenset[str]:
-        """The hosts whose DNS answers exclude the target because of a certificate mismatch."""
-        return frozenset(host for host, fit in self.fits.items() if fit.is_out)
+    def failed(self) -> Checks:
+        """The checks that are down, the fast one first."""
+        return {kind: each for kind, each in self.checks.items() if each.verdict is Verdict.DOWN}
 
+    @property
+    def awaited(self) -> list[CheckKind]:
+        """The checks whose first verdict is still to come."""
+        return [kind for kind, check in self.checks.items() if check.is_awaited]
 
-def new_state(now: float, added_by_reload: bool = False) -> TargetState:
-    """Return the initial state of a target."""
-    return TargetState(Verdict.UNKNOWN, now, added_by_reload=added_by_reload)
+    @property
+    def is_doubted(self) -> bool:
+        """Whether the target is still up but failing checks, so that peers should check it too."""
+        return self.verdict is Verdict.UP and self.fast.failures > 0
 
-
-def unprobed_state(now: float) -> TargetState:
-    """Return the state of a target with the check ``none``: its fast check always counts as up."""
-    return TargetState(Verdict.UP, now)
+    @property
+    def warnings(self) -> list[tuple[CheckKind, CheckWarning]]:
+        """The problems that do not remove the target; none while the fast check is down."""
+        warnings = []
+        for kind, check in self.checks.items() if self.fast.verdict is not Verdict.DOWN else ():
+            if check.slowdown is not None:
+                warnings.append((kind, CheckWarning(Caution.RATE_LIMITED, check.slowdown.reply)))
+            if check.last is not None and check.last.warning is not None:
+                warnings.append((kind, check.last.warning))
+        return warnings
 
 
 def step(
-    state: TargetState, result: ProbeResult, now: float, settings: ProbeSettings
+    state: TargetState, kind: CheckKind, result: ProbeResult, now: float, settings: ProbeSettings
 ) -> TargetState:
-    """Return the state after one more result; docs/health.md has all transitions.
-
-    From unknown, one success makes a target up. `rise` consecutive successes bring up a target that
-    is down, and `fall` consecutive failures take any target down. A local error (reason `local`) is
-    stored as the last result and changes nothing else. A rate limit also slows the probes.
-
-    A certificate that is not valid for a host affects only that host: `fall` consecutive mismatches
-    remove the target from the host's answers, and `rise` matches restore it.
-    """
-    if result.reason is Reason.LOCAL:
-        return replace(state, last=result, last_at=now)
-    slowdown = next_slowdown(state.slowdown, result, now, settings.interval_seconds)
-    if result.reason is Reason.RATE_LIMITED:
-        # Clear `added_by_reload`, or a new target would stay out of DNS for as long as the rate
-        # limit lasts.
-        state = replace(state, last=result, last_at=now, slowdown=slowdown, added_by_reload=False)
-        return with_fast_verdict(state, state.fast_verdict, now)
-    passed = result.ok or result.is_unfit
-    # Call the constructor instead of `dataclasses.replace`, which takes twice as long: this code
-    # runs for every probe.
-    state = TargetState(
-        verdict=state.verdict,
-        since=state.since,
-        successes=state.successes + 1 if passed else 0,
-        failures=0 if passed else state.failures + 1,
-        last=result,
-        last_at=now,
-        added_by_reload=state.added_by_reload,
-        renewed_at=now,
-        fits=_fits(state.fits, result, settings) if passed else state.fits,
-        slowdown=slowdown,
-        fast=state.fast,
-        refused_samples=state.refused_samples,
-        slow=state.slow,
-    )
-    return with_fast_verdict(state, _verdict(state, settings), now)
+    """Return the state after one more result of one of the target's checks."""
+    check = after_result(state.checks[kind], result, now, rules(kind, settings))
+    refused = state.refused_samples.union(result.refused)
+    state = replace(state, checks={**state.checks, kind: check}, refused_samples=refused)
+    assessment = assess(state.checks, was_pending=state.assessment.is_pending)
+    if kind is CheckKind.FAST:
+        was_up = assessment.verdict is Verdict.UP
+        state = replace(
+            state,
+            certificates=_certificates(state.certificates, result, settings),
+            load=load.observe(state.load, result, now, was_up=was_up),
+        )
+    if state.override is not None or assessment.is_draining:
+        # Reboots during maintenance do not count as flapping.
+        flaps = STEADY
+    else:
+        is_down, has_failed = assessment.verdict is Verdict.DOWN, result.reason in _FLAP_REASONS
+        seen = Observation(is_down, has_failed, state.fast.failures > 0)
+        flaps = damping.observe(state.flaps, seen, now, settings)
+    return assessed(replace(state, flaps=flaps), now, settings)
 
 
-def _fits(
-    before: Mapping[str, CertificateMatches], result: ProbeResult, settings: ProbeSettings
-) -> Mapping[str, CertificateMatches]:
+def _certificates(
+    before: Mapping[str, CheckState], result: ProbeResult, settings: ProbeSettings
+) -> Mapping[str, CheckState]:
+    if not (result.ok or result.is_unfit):
+        return before
     validity = dict(result.verified)
     if settings.dane is Dane.REQUIRE:
         # Without `verify`, a probe result may omit some host names. Those hosts keep their previous
@@ -181,83 +148,126 @@ def _fits(
         validity = validity or dict.fromkeys(before)
         for host, records in result.tlsa:
             validity[host] = bool(records) and validity.get(host) is not False
-    fits = {}
+    certificates = {}
     for host, is_valid in validity.items():
-        fit = before.get(host, CertificateMatches())
-        if is_valid is None:
-            fits[host] = fit
-        elif is_valid:
-            matches = fit.matches + 1
-            fits[host] = CertificateMatches(matches, 0, fit.is_out and matches < settings.rise)
-        else:
-            mismatches = fit.mismatches + 1
-            fits[host] = CertificateMatches(
-                0, mismatches, fit.is_out or mismatches >= settings.fall
-            )
-    return fits
+        check = before.get(host, UNCHECKED)
+        if is_valid is not None:
+            check = counted(check, has_passed=is_valid, fall=settings.fall, rise=settings.rise)
+        certificates[host] = check
+    return certificates
 
 
-def _verdict(state: TargetState, settings: ProbeSettings) -> Verdict:
-    if state.failures >= settings.fall:
-        return Verdict.DOWN
-    needed = settings.rise if state.fast_verdict is Verdict.DOWN else 1
-    if state.successes >= needed:
-        return Verdict.UP
-    return state.fast_verdict
-
-
-def with_fast_verdict(state: TargetState, fast: Verdict, now: float) -> TargetState:
-    """Return the state with this verdict of the fast check, combined with the slow checks."""
-    verdict = fast
-    if fast is Verdict.UP and state.added_by_reload and state.awaits_slow_check:
-        verdict = Verdict.UNKNOWN
-    for check in state.slow.values():
-        if check.verdict is Verdict.DOWN:
-            verdict = Verdict.DOWN
-    differing = None if fast is verdict else fast
-    if verdict is not state.verdict:
-        return replace(state, verdict=verdict, fast=differing, since=now, added_by_reload=False)
-    return state if differing is state.fast else replace(state, fast=differing)
-
-
-def lapse(state: TargetState, now: float, settings: ProbeSettings) -> TargetState:
-    """Return the state, with the fast check's verdict set to unknown if its result is too old."""
-    holds_seconds = lapse_seconds(settings) + (_RATE_LIMIT_SECONDS if state.slowdown else 0.0)
-    if state.renewed_at is None or now - state.renewed_at <= holds_seconds:
+def assessed(state: TargetState, now: float, settings: ProbeSettings) -> TargetState:
+    """Return the state with its assessment brought up to date."""
+    assessment = assess(state.checks, was_pending=state.assessment.is_pending)
+    has_other_faults = any(
+        kind is not CheckKind.FAST and check.failure and check.failure.reason != Reason.AGENT_DRAIN
+        for kind, check in state.checks.items()
+    )
+    assessment = assessment._replace(
+        is_full=state.load.is_full(now) and not has_other_faults,
+        was_busy=state.load.was_busy,
+        is_damped=settings.damping and state.flaps.held_until is not None,
+        invalid_for=frozenset(
+            host for host, check in state.certificates.items() if check.verdict is Verdict.DOWN
+        ),
+    )
+    if assessment == state.assessment:
         return state
-    # Reset the counters: results from before such a long gap are not consecutive with the next.
-    state = replace(state, successes=0, failures=0, renewed_at=None, fits={})
-    return with_fast_verdict(state, Verdict.UNKNOWN, now)
+    since = state.since if assessment.verdict is state.verdict else now
+    return replace(state, assessment=assessment, since=since)
 
 
-def lapse_seconds(settings: ProbeSettings) -> float:
-    """Return how long a state is valid without a new result: all probe timeouts + 3 intervals."""
-    seconds = settings.connect_timeout_seconds
-    seconds += _INTERVALS_BEFORE_LAPSE * settings.interval_seconds
-    if settings.check is not Check.TCP:
-        seconds += settings.banner_timeout_seconds
-    return seconds + _REPLIES[settings.check] * settings.command_timeout_seconds
+def next_seconds(state: TargetState, kind: CheckKind, settings: ProbeSettings) -> float:
+    """Return the time from the start of a check's probe to the start of the next, before jitter."""
+    check = state.checks[kind]
+    certificates = state.certificates.values() if kind is CheckKind.FAST else ()
+    confirming = (each for each in certificates if each.is_confirming and not check.slowdown)
+    return pace_seconds(next(confirming, check), rules(kind, settings))
 
 
-def next_interval_seconds(state: TargetState, settings: ProbeSettings) -> float:
-    """Return the time from this probe's start to the next one's, before jitter.
+def tested(state: TargetState, settings: ProbeSettings) -> list[str]:
+    """Return the SMTP steps, test messages and further checks that a target has passed."""
+    steps: list[str] = []
+    for kind, check in state.checks.items() if state.fast.verdict is not Verdict.DOWN else ():
+        if check.verdict is not Verdict.UP or check.last_at is None:
+            continue
+        if kind is CheckKind.FAST:
+            steps += _FAST_STEPS[settings.check]
+        elif kind is CheckKind.TRANSACTION:
+            steps += (*_FAST_STEPS[Check.EHLO], "mail")
+            if settings.transaction and settings.transaction.recipient:
+                steps.append("rcpt")
+            steps += map(str, check.last.refused if check.last else ())
+        else:
+            steps.append(str(kind))
+    return list(dict.fromkeys(steps))
 
-    The fast interval applies while a change is being confirmed. That is the case when recent
-    results contradict the verdict, or when probes fail and there is no verdict yet.
+
+# --- changes that do not come from a check result -------------------------------------------------
+
+
+def new_state(settings: ProbeSettings, now: float, *, is_pending: bool = False) -> TargetState:
+    """Return the initial state of a target; one that a reload adds `is_pending`."""
+    is_pending = is_pending and settings.check is not Check.NONE
+    return configured(TargetState(now, Assessment(is_pending=is_pending)), settings, now)
+
+
+def configured(state: TargetState, settings: ProbeSettings, now: float) -> TargetState:
+    """Adapt a target's state to new settings: add or drop checks, drop unused samples."""
+    checks = {kind: state.checks.get(kind, UNCHECKED) for kind in settings.intervals}
+    samples = settings.transaction.samples if settings.transaction else ()
+    state = replace(state, checks=checks, refused_samples=state.refused_samples & set(samples))
+    return assessed(state, now, settings)
+
+
+def carried_over(
+    states: Mapping[TargetKey, TargetState],
+    targets: Iterable[Target],
+    now: float,
+    *,
+    is_reload: bool,
+) -> dict[TargetKey, TargetState]:
+    """Return the states of `targets`, given those from before a reload or a restart.
+
+    Changing the port or the check changes a target's key. The new target inherits a verdict of down
+    and the refused samples, so that a dead node does not return to DNS.
     """
-    confirming = state.successes if state.fast_verdict is Verdict.DOWN else state.failures
-    confirming += sum(fit.matches if fit.is_out else fit.mismatches for fit in state.fits.values())
-    if confirming and not (state.last and state.last.reason is Reason.RATE_LIMITED):
-        return settings.fast_interval_seconds
-    return slowed_seconds(settings.interval_seconds, state.slowdown)
+    wanted = {target.key: target.settings for target in targets}
+    replaced = {
+        key.address: state
+        for key, state in sorted(states.items(), key=lambda item: item[1].verdict is Verdict.DOWN)
+        if key not in wanted
+    }
+    carried = {}
+    for key, settings in wanted.items():
+        state = states.get(key) or new_state(settings, now, is_pending=is_reload)
+        if key not in states and (old := replaced.get(key.address)):
+            state = replace(state, refused_samples=old.refused_samples)
+            if old.verdict is Verdict.DOWN:
+                fast = replace(old.fast, successes=0, renewed_at=now)
+                state = replace(old, checks={**old.checks, CheckKind.FAST: fast}, certificates={})
+        carried[key] = configured(state, settings, now)
+    return carried
 
 
-# A lookup table for speed: every publish and metrics scrape calls `health` for all targets.
-_HEALTHS = {verdict: Health(verdict.value) for verdict in Verdict}
+def expired(state: TargetState, now: float, settings: ProbeSettings) -> TargetState:
+    """Return the state, with the fast check's verdict set to unknown if its result is too old."""
+    fast = state.fast
+    seconds = valid_seconds(settings) + (_RATE_LIMIT_SECONDS if fast.slowdown else 0.0)
+    if fast.renewed_at is None or now - fast.renewed_at <= seconds:
+        return state
+    fast = CheckState(last=fast.last, last_at=fast.last_at, slowdown=fast.slowdown)
+    return assessed(replace(with_fast(state, fast), certificates={}), now, settings)
 
 
-def health(state: TargetState) -> Health:
-    """Return the health that decides whether the target is in DNS answers, ignoring overrides."""
-    if state.verdict is Verdict.UNKNOWN and state.added_by_reload:
-        return Health.PENDING
-    return _HEALTHS[state.verdict]
+def overridden(
+    state: TargetState, override: Verdict | None, now: float, settings: ProbeSettings
+) -> TargetState:
+    """Return the state after an operator has set or lifted an override; it ends flap damping."""
+    return assessed(replace(state, override=override, override_at=now, flaps=STEADY), now, settings)
+
+
+def with_fast(state: TargetState, fast: CheckState) -> TargetState:
+    """Return the state with another state of its fast check, not yet assessed."""
+    return replace(state, checks={**state.checks, CheckKind.FAST: fast})

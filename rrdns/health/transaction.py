@@ -5,17 +5,16 @@ from dataclasses import replace
 from typing import Final
 
 from rrdns.model.targets import (
+    TRANSACTION_PHASES,
     Caution,
     Check,
-    Outcome,
+    CheckWarning,
     ProbeResult,
     Reason,
     Sample,
     TransactionSettings,
 )
 
-# A transaction reaches STARTTLS only if the node demanded it in its reply to MAIL FROM or RCPT TO.
-PHASES: Final = ("starttls", "mail", "rcpt", "data", "message")
 # These kinds of fast check stop before EHLO, so they miss some failures that occur before MAIL
 # FROM. With them, the transaction check counts such failures.
 _SHALLOW_CHECKS: Final = frozenset({Check.NONE, Check.TCP, Check.BANNER})
@@ -28,23 +27,21 @@ def judge_transaction(
     settings: TransactionSettings,
     fast_check: Check,
     refused_before: Collection[Sample],
-) -> Outcome:
+) -> ProbeResult:
     """Return the outcome of a transaction; `refused_before` are the samples ever refused."""
     outcome = _judge_replies(result, settings, fast_check, refused_before)
-    if not result.accepted or outcome.result.reason.is_failure:
+    if not result.accepted or outcome.reason.is_failure:
         return outcome
     if missed := [sample for sample in result.accepted if sample in refused_before]:
         text = f"accepted the {_names(missed)} test message, which it refused before"
         if settings.removes_unfiltered:
-            return Outcome(
-                replace(result, reason=Reason.UNFILTERED, phase="message", code=250, text=text)
-            )
-        return Outcome(outcome.result, Caution.UNFILTERED, text)
+            return replace(result, reason=Reason.UNFILTERED, phase="message", code=250, text=text)
+        return replace(outcome, warning=CheckWarning(Caution.UNFILTERED, text))
     text = (
         f"has never refused the {_names(result.accepted)} test message, so the filter may not be"
         " working: check the filter and the test recipient"
     )
-    return Outcome(outcome.result, Caution.NEVER_REFUSED, text)
+    return replace(outcome, warning=CheckWarning(Caution.NEVER_REFUSED, text))
 
 
 def _judge_replies(
@@ -52,20 +49,23 @@ def _judge_replies(
     settings: TransactionSettings,
     fast_check: Check,
     refused_before: Collection[Sample],
-) -> Outcome:
+) -> ProbeResult:
     if result.ok or result.reason is Reason.RATE_LIMITED:
-        return Outcome(result)
+        return result
     if result.reason is Reason.GREYLISTED or _may_be_greylisting(result, settings, refused_before):
-        return Outcome(replace(result, reason=Reason.GREYLISTED), Caution.GREYLISTED, _text(result))
+        return replace(
+            replace(result, reason=Reason.GREYLISTED),
+            warning=CheckWarning(Caution.GREYLISTED, _text(result)),
+        )
     if not _counts(result, settings, fast_check):
         inconclusive = replace(result, reason=Reason.INCONCLUSIVE)
         if settings.is_implicit:
-            return Outcome(inconclusive)
-        return Outcome(inconclusive, Caution.INCONCLUSIVE, _text(result))
-    if result.phase not in PHASES:
-        return Outcome(result)
+            return inconclusive
+        return replace(inconclusive, warning=CheckWarning(Caution.INCONCLUSIVE, _text(result)))
+    if result.phase not in TRANSACTION_PHASES:
+        return result
     reason = Reason.STALLS if result.reason is Reason.TIMEOUT else Reason.REFUSES_MAIL
-    return Outcome(replace(result, reason=reason))
+    return replace(result, reason=reason)
 
 
 def _counts(result: ProbeResult, settings: TransactionSettings, fast_check: Check) -> bool:
@@ -74,7 +74,7 @@ def _counts(result: ProbeResult, settings: TransactionSettings, fast_check: Chec
         return result.reason is Reason.BUSY and result.phase in ("starttls", "mail")
     if result.reason is Reason.LOCAL:
         return False
-    if result.phase not in PHASES:
+    if result.phase not in TRANSACTION_PHASES:
         return result.reason is Reason.TLS or fast_check in _SHALLOW_CHECKS
     # A rejection is no failure if the check uses the default sender and recipient, because a node
     # may refuse the null sender by policy.

@@ -1,23 +1,23 @@
-"""The scheduler's record of one target: its state, and when that state expires.
+"""The scheduler's record of one target: its state, and the timing of its fast check.
 
 Times are arguments, in seconds of one monotonic clock.
 """
 
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from typing import Final
 
-from rrdns.health.combined import configured
+from rrdns.health.check_state import valid_seconds
 from rrdns.health.events import describe_target
 from rrdns.health.slowdown import slowed_seconds
-from rrdns.health.state import TargetState, lapse, lapse_seconds, unprobed_state
-from rrdns.model.targets import Check, ProbeResult, Reason, Target, Verdict
+from rrdns.health.state import TargetState, with_fast
+from rrdns.model.targets import Caution, Check, CheckKind, ProbeResult, Reason, Target, Verdict
 
 # A probe counts as hung when it runs this much longer than a verdict is valid. By then all its
 # deadlines have passed, including that of QUIT.
 _HUNG_SECONDS: Final = 5.0
 # Results are discarded because of event loop stalls for at most this long; then they count again.
-_BLIND_SECONDS: Final = 10.0
-_SOON_BLIND_SECONDS: Final = 2.0
+_VOID_SECONDS: Final = 10.0
+_STARVED_SECONDS: Final = 2.0
 # To recover, a down target must greet within this fraction of the timeout. Otherwise a node whose
 # greeting takes about as long as the timeout would flap.
 _RETURN_SHARE: Final = 0.95
@@ -36,24 +36,23 @@ class WatchedTarget:
     """A target, the nodes that use it (as log text), and its state.
 
     - `quiet_since` is the time of the last probe result, moved forward by any time spent queued.
-    - `holds_seconds` is how long a verdict is valid without a new result.
-    - `failed_by` are the failure reasons seen so far.
     - `void_since` is when event loop stalls began to cause results to be discarded.
     - `refused_since` is when the local firewall began to reject the probes.
     - `passed_probe_started` is the start time of the latest passing probe.
+    - `transaction_started` is the start time of the latest transaction, if it still counts.
+    - `tlsa_mismatches` (host names) and `warned` are what the log has last reported.
     """
 
     target: Target
     used_by: str
     state: TargetState
     quiet_since: float
-    holds_seconds: float
-    failed_by: tuple[Reason, ...] = ()
     void_since: float | None = None
-    # The hosts whose TLSA records the certificate last failed to match; only for the log.
-    tlsa_mismatches: tuple[str, ...] = ()
     refused_since: float | None = None
     passed_probe_started: float = float("-inf")
+    transaction_started: float | None = None
+    tlsa_mismatches: tuple[str, ...] = ()
+    warned: set[tuple[CheckKind, Caution]] = field(default_factory=set)
 
     @property
     def words(self) -> str:
@@ -65,31 +64,17 @@ class WatchedTarget:
         """The name of the first node that uses the target, or else its address."""
         return self.used_by.partition("/")[0] or self.target.address
 
-    def retarget(self, target: Target, now: float) -> None:
-        """Switch to new target settings, and keep the target's health state."""
-        self.target = target
-        self.state = configured(self.state, target.settings, now)
-        self.holds_seconds = lapse_seconds(target.settings)
-
-    def lapsed(self, now: float) -> TargetState | None:
-        """Expire the health state if its last result is too old; return the new state, or None."""
-        renewed_at = self.state.renewed_at
-        if renewed_at is None or now - renewed_at <= self.holds_seconds:
-            return None
-        state = lapse(self.state, now, self.target.settings)
-        return None if state is self.state else state
-
     def is_overdue(self, probing_seconds: float) -> bool:
         """Return whether a probe is so much slower than the last one that a second should start.
 
         If the node hangs, the second probe confirms the timeout without another full wait.
         """
-        state, settings = self.state, self.target.settings
+        fast, settings = self.state.fast, self.target.settings
         late_seconds = probing_seconds - settings.fast_interval_seconds * _OVERDUE_SHARE
-        if late_seconds <= 0 or settings.fall == 1 or state.last is None or state.slowdown:
+        if late_seconds <= 0 or settings.fall == 1 or fast.last is None or fast.slowdown:
             return False
-        is_up = state.fast_verdict is Verdict.UP and state.last.ok
-        return is_up and late_seconds > sum(state.last.seconds.values())
+        is_up = fast.verdict is Verdict.UP and fast.last.ok
+        return is_up and late_seconds > sum(fast.last.seconds.values())
 
     def judged(self, result: ProbeResult, now: float, passed: Passed) -> ProbeResult:
         """Return the result, reclassified if necessary; record a success in `passed`.
@@ -117,7 +102,7 @@ class WatchedTarget:
 
     def _greets_too_late_to_return(self, result: ProbeResult) -> bool:
         limit = self.target.settings.banner_timeout_seconds * _RETURN_SHARE
-        return self.state.fast_verdict is Verdict.DOWN and result.seconds.get("banner", 0) > limit
+        return self.state.fast.verdict is Verdict.DOWN and result.seconds.get("banner", 0) > limit
 
     def excuses_lateness(self, now: float, *, is_late: bool) -> bool:
         """Return whether to discard a result because the event loop was stalled.
@@ -129,37 +114,27 @@ class WatchedTarget:
             return False
         if self.void_since is None:
             self.void_since = now
-        return now - self.void_since <= _BLIND_SECONDS
+        return now - self.void_since <= _VOID_SECONDS
 
-    def is_blind(self, now: float) -> bool:
+    def is_starved(self, now: float) -> bool:
         """Return whether results have been discarded for seconds because of event loop stalls."""
-        return self.void_since is not None and now - self.void_since > _SOON_BLIND_SECONDS
+        return self.void_since is not None and now - self.void_since > _STARVED_SECONDS
 
     def is_stuck(self, now: float) -> bool:
         """Return whether there has been no probe result for longer than a verdict is valid."""
-        overdue_seconds = now - self.quiet_since - self.holds_seconds
-        if self.state.slowdown is not None:
+        overdue_seconds = now - self.quiet_since - valid_seconds(self.target.settings)
+        if self.state.fast.slowdown is not None:
             interval = self.target.settings.interval_seconds
-            overdue_seconds -= slowed_seconds(interval, self.state.slowdown)
-        return overdue_seconds > 0 and is_probed(self.target)
+            overdue_seconds -= slowed_seconds(interval, self.state.fast.slowdown)
+        return overdue_seconds > 0 and self.target.settings.check is not Check.NONE
 
     def is_hung(self, probing_seconds: float) -> bool:
         """Return whether a probe has been running for longer than all its deadlines allow."""
-        return probing_seconds > self.holds_seconds + _HUNG_SECONDS
+        return probing_seconds > valid_seconds(self.target.settings) + _HUNG_SECONDS
 
     def excuse(self, stall_seconds: float, now: float) -> None:
         """Deduct an event loop stall from the age of the verdict and of the last result."""
         self.quiet_since = min(now, self.quiet_since + stall_seconds)
-        if (renewed_at := self.state.renewed_at) is not None:
-            self.state = replace(self.state, renewed_at=min(now, renewed_at + stall_seconds))
-
-
-def watch(target: Target, used_by: str, fresh: TargetState, now: float) -> WatchedTarget:
-    """Create the scheduler's record of a target; `fresh` is its state if it has a fast check."""
-    state = configured(fresh if is_probed(target) else unprobed_state(now), target.settings, now)
-    return WatchedTarget(target, used_by, state, now, lapse_seconds(target.settings))
-
-
-def is_probed(target: Target) -> bool:
-    """Return whether a target has a fast check."""
-    return target.settings.check is not Check.NONE
+        if (fast := self.state.fast).renewed_at is not None:
+            renewed_at = min(now, fast.renewed_at + stall_seconds)
+            self.state = with_fast(self.state, replace(fast, renewed_at=renewed_at))

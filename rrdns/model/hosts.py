@@ -8,9 +8,10 @@ from dataclasses import dataclass
 from enum import StrEnum
 from functools import cached_property
 
+from rrdns.model.assessment import Assessment
 from rrdns.model.names import Name
 from rrdns.model.rrtypes import AAAA
-from rrdns.model.targets import Family, Health, Override, Target
+from rrdns.model.targets import Family, Override, Target
 
 # The role of addresses that are configured directly on a host rather than on a node.
 OWN_ADDRESS = "address"
@@ -109,13 +110,13 @@ def tlsa_text(rdata: bytes) -> str:
 class Choice:
     """One member of a host, whether the host answers with it, and the reason in words.
 
-    - `health` is the effective state, after any `override` is applied.
+    - `assessment` is the target's assessment for this host, after any `override` is applied.
     - `is_full`: the address is down with 421, but counts as usable because its host is under load.
     - `is_held_out`: the address is up, but flap damping has removed it.
     """
 
     member: Member
-    health: Health
+    assessment: Assessment
     selected: bool
     why: str
     override: Override | None = None

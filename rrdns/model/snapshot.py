@@ -2,22 +2,18 @@
 
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
-from types import MappingProxyType
 
 from rrdns.features.dnssec.model import Signed
 from rrdns.features.primaries.model import PrimarySource
 from rrdns.features.secondaries.model import Journal, Listing, Transfers
-from rrdns.model.conditions import Conditions
+from rrdns.model.assessment import Assessments
 from rrdns.model.hosts import Selection
 from rrdns.model.names import Name
 from rrdns.model.presignatures import NO_PRESIGNATURES, Presignatures
 from rrdns.model.settings import Limits
-from rrdns.model.targets import Health, Override, TargetKey
+from rrdns.model.targets import Override
 from rrdns.model.zones import Profile, Zone
 
-# For each target, the hosts (text without the final dot) that its certificate is not valid for.
-Unfit = Mapping[TargetKey, frozenset[str]]
-NOTHING_UNFIT: Unfit = MappingProxyType({})
 # Shared by all snapshots, because the compiler detects "unchanged" by identity.
 _NOTHING_SIGNED: Mapping[Name | str, Signed] = {}
 _LIMITS = Limits()
@@ -50,7 +46,7 @@ class Snapshot:
     Hosts:
 
     - `answers` has an A and an AAAA entry for each host, by absolute name.
-    - `healths`, `conditions`, `overrides` and `unfit` are the inputs that selected those answers.
+    - `assessments` and `overrides` are the inputs that selected those answers.
     - `healthy_hosts` names up to two hosts with a healthy address. Two are enough for any host to
       find a healthy host other than itself.
 
@@ -98,12 +94,10 @@ class Snapshot:
     feeds: tuple[PrimarySource, ...] = ()
     left_seconds: Callable[[Name], int | None] = field(default=_no_end, compare=False)
     exposes_states: bool = True
-    healths: Mapping[TargetKey, Health] = field(default_factory=dict, compare=False)
+    assessments: Assessments = field(default_factory=dict, compare=False)
     overrides: Mapping[tuple[str, str | None], Override] = field(
         default_factory=dict, compare=False
     )
-    unfit: Unfit = field(default_factory=dict, compare=False)
-    conditions: Conditions = field(default_factory=dict, compare=False)
     healthy_hosts: frozenset[Name] = field(default=frozenset(), compare=False)
 
     @property

@@ -74,6 +74,10 @@ class CheckKind(StrEnum):
     COMMAND = "command"
 
 
+# The phases that only a transaction has. It reaches STARTTLS only if the node demands TLS.
+TRANSACTION_PHASES: Final = ("starttls", "mail", "rcpt", "data", "message")
+
+
 class Sample(StrEnum):
     """A test message that a filter must refuse."""
 
@@ -143,9 +147,10 @@ class ProbeSettings:
     command: CommandSettings | None = None
 
     @property
-    def slow_checks(self) -> dict[CheckKind, float]:
-        """The enabled transaction, agent and command checks, with their intervals in seconds."""
-        return {
+    def intervals(self) -> dict[CheckKind, float]:
+        """The enabled checks, the fast one first, with their intervals in seconds."""
+        fast = {} if self.check is Check.NONE else {CheckKind.FAST: self.interval_seconds}
+        return fast | {
             kind: settings.interval_seconds or self.interval_seconds
             for kind, settings in (
                 (CheckKind.TRANSACTION, self.transaction),
@@ -261,6 +266,13 @@ class Caution(StrEnum):
     INCONCLUSIVE = "inconclusive"
 
 
+class CheckWarning(NamedTuple):
+    """A health check problem that does not remove the target from DNS."""
+
+    caution: Caution
+    text: str
+
+
 @dataclass(frozen=True, slots=True)
 class TlsSession:
     """A target's TLS session: the protocol's version and the cipher, by OpenSSL's names.
@@ -278,7 +290,7 @@ class TlsSession:
     lifetime_seconds: float | None = None
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True)
 class ProbeResult:
     """The result of one probe: the phase that failed, and the seconds of each phase it reached.
 
@@ -301,21 +313,7 @@ class ProbeResult:
     verified: tuple[tuple[str, bool | None], ...] = ()
     refused: tuple[Sample, ...] = ()
     accepted: tuple[Sample, ...] = ()
-
-    def measured(self, seconds: Mapping[str, float], tls: TlsSession | None) -> "ProbeResult":
-        """Return a copy with these timings and TLS session; much faster than `replace`."""
-        return ProbeResult(
-            self.reason,
-            self.phase,
-            self.code,
-            self.text,
-            seconds,
-            tls,
-            self.tlsa,
-            self.verified,
-            self.refused,
-            self.accepted,
-        )
+    warning: CheckWarning | None = None
 
     @property
     def ok(self) -> bool:
@@ -328,37 +326,12 @@ class ProbeResult:
         return self.reason is Reason.TLS and bool(self.tlsa or self.verified)
 
 
-class Outcome(NamedTuple):
-    """The classified result of a transaction, agent or command check, and any warning."""
-
-    result: ProbeResult
-    caution: Caution | None = None
-    caution_text: str = ""
-
-
 class Verdict(StrEnum):
-    """The state of a target according to its probes."""
+    """Whether a check, or a target, cannot tell, has passed or has failed."""
 
     UNKNOWN = "unknown"
     UP = "up"
     DOWN = "down"
-
-
-class Health(StrEnum):
-    """The effective state of a target, as selection sees it.
-
-    - PENDING: a reload added the target, and it has no verdict yet. It is not returned in DNS while
-      its host has another healthy address of that family.
-    - UNKNOWN: the target has no verdict, and counts as healthy.
-    - UNFIT: the target's certificate is not valid for one host's name, or matches none of that
-      host's TLSA records. This state applies to that host only.
-    """
-
-    UP = "up"
-    UNKNOWN = "unknown"
-    PENDING = "pending"
-    DOWN = "down"
-    UNFIT = "unfit"
 
 
 @dataclass(frozen=True, slots=True)

@@ -8,11 +8,13 @@ import asyncio
 import os
 import re
 import socket
-from dataclasses import dataclass
-from enum import StrEnum
+import time
+from dataclasses import replace
 from typing import Final
 
+from rrdns.model.targets import Caution, CheckWarning, ProbeResult, Reason, Target
 from rrdns.model.texts import printable
+from rrdns.prober.probe import Transcript, TranscriptLine
 
 _MAX_REPLY_BYTES: Final = 4096
 _MAX_REASON_CHARACTERS: Final = 200
@@ -21,83 +23,73 @@ _DOWN_WORDS: Final = ("down", "fail", "stopped")
 _DRAIN_WORDS: Final = ("drain", "maint")
 
 
-class AgentState(StrEnum):
-    """The state that an agent reports for its node."""
-
-    UP = "up"
-    DOWN = "down"
-    DRAIN = "drain"
-    # A reply without a state, such as a weight: the previous state still holds.
-    UNCHANGED = "unchanged"
-    # The agent gave no usable reply, so the node's state is not known.
-    UNREACHABLE = "unreachable"
-
-
-@dataclass(frozen=True, slots=True)
-class AgentReport:
-    """An agent's state, its reason (or the error), and its whole reply; all text is printable."""
-
-    state: AgentState
-    reason: str
-    line: str = ""
-
-
-async def query_agent(
-    address: str, port: int, *, timeout_seconds: float = 5.0, source_address: str | None = None
-) -> AgentReport:
-    """Return the report of the agent at an IP address. Raises nothing but CancelledError."""
-    loop = asyncio.get_running_loop()
-    reply = b""
+async def check_agent(target: Target, transcript: Transcript | None = None) -> ProbeResult:
+    """Ask the node's agent for its report. Raises nothing but CancelledError."""
+    settings, address = target.settings, target.probed
+    assert settings.agent is not None  # noqa: S101 - called only then
+    port, timeout = settings.agent.port, settings.agent.timeout_seconds
+    source = settings.source_ipv6 if ":" in address else settings.source_ipv4
+    started, line, error_text = time.monotonic(), "", ""
     try:
-        with socket.socket(socket.AF_INET6 if ":" in address else socket.AF_INET) as sock:
-            sock.setblocking(False)
-            if source_address is not None:
-                sock.bind((source_address, 0))
-            async with asyncio.timeout(timeout_seconds):
-                await loop.sock_connect(sock, (address, port))
-                while not _LINE_END.search(reply):
-                    if len(reply) >= _MAX_REPLY_BYTES:
-                        return _unreachable(f"reply is longer than {_MAX_REPLY_BYTES} bytes")
-                    if not (data := await loop.sock_recv(sock, _MAX_REPLY_BYTES - len(reply))):
-                        break
-                    reply += data
+        async with asyncio.timeout(timeout):
+            line = await _read_line(address, port, source)
     except TimeoutError:
-        return _unreachable(f"no complete reply within {timeout_seconds:g} s")
+        error_text = f"no complete reply within {timeout:g} s"
     except OSError as error:
         # asyncio replaces the text of a failed connect with one that does not name the cause.
-        return _unreachable(os.strerror(error.errno) if error.errno else str(error))
-    return parse_reply(reply) if reply else _unreachable("connection closed without a reply")
+        error_text = os.strerror(error.errno) if error.errno else str(error)
+    seconds = time.monotonic() - started
+    if error_text:
+        warning = CheckWarning(Caution.AGENT_UNREACHABLE, f"port {port}: {error_text}")
+        result = ProbeResult(Reason.INCONCLUSIVE, text=error_text, warning=warning)
+        end = TranscriptLine(seconds, "*", error_text)
+    else:
+        result = parse_reply(line)
+        end = TranscriptLine(seconds, "<", printable(line, 2 * _MAX_REASON_CHARACTERS))
+    if transcript is not None:
+        transcript += [TranscriptLine(0.0, "*", f"connecting to {address} port {port}"), end]
+    return replace(result, seconds={"agent": seconds})
 
 
-def parse_reply(reply: bytes) -> AgentReport:
-    """Return the report in the first line of an agent's reply.
+async def _read_line(address: str, port: int, source: str | None) -> str:
+    """Return the first line of the agent's reply. Raises OSError."""
+    loop, reply = asyncio.get_running_loop(), b""
+    with socket.socket(socket.AF_INET6 if ":" in address else socket.AF_INET) as sock:
+        sock.setblocking(False)
+        if source is not None:
+            sock.bind((source, 0))
+        await loop.sock_connect(sock, (address, port))
+        while not _LINE_END.search(reply):
+            if len(reply) >= _MAX_REPLY_BYTES:
+                raise OSError(f"reply is longer than {_MAX_REPLY_BYTES} bytes")
+            if not (data := await loop.sock_recv(sock, _MAX_REPLY_BYTES - len(reply))):
+                break
+            reply += data
+    if not reply:
+        raise OSError("connection closed without a reply")
+    return _LINE_END.split(reply, 1)[0].decode("utf-8", "replace").replace("\t", " ").strip()
+
+
+def parse_reply(line: str) -> ProbeResult:
+    """Return the result that an agent's reply stands for; one without a state cannot tell.
 
     As in HAProxy, a node has two independent states: up or down, and ready or drain. For each
     state, the last word in the line counts. Both `down` and `drain` take the node out of rotation.
     If both apply, the result is `drain`, because an operator has asked for it.
     """
-    line = _LINE_END.split(reply, 1)[0].decode("utf-8", "replace").replace("\t", " ").strip()
     head, _, comment = line.partition("#")
     words = head.lower().replace(",", " ").split()
     operational = _last_of(words, ("up", *_DOWN_WORDS))
     administrative = _last_of(words, ("ready", *_DRAIN_WORDS))
     if administrative in _DRAIN_WORDS:
-        state, word = AgentState.DRAIN, administrative
+        reason, word = Reason.AGENT_DRAIN, administrative
     elif operational in _DOWN_WORDS:
-        state, word = AgentState.DOWN, operational
+        reason, word = Reason.AGENT_DOWN, operational
     else:
         word = operational or administrative
-        state = AgentState.UP if word else AgentState.UNCHANGED
-    return AgentReport(
-        state,
-        printable(comment.strip() or word, _MAX_REASON_CHARACTERS),
-        printable(line, 2 * _MAX_REASON_CHARACTERS),
-    )
+        reason = Reason.OK if word else Reason.INCONCLUSIVE
+    return ProbeResult(reason, text=printable(comment.strip() or word, _MAX_REASON_CHARACTERS))
 
 
 def _last_of(words: list[str], choices: tuple[str, ...]) -> str:
     return next((word for word in reversed(words) if word in choices), "")
-
-
-def _unreachable(reason: str) -> AgentReport:
-    return AgentReport(AgentState.UNREACHABLE, reason)

@@ -10,27 +10,19 @@ import gc
 import logging
 import socket
 import sys
-import time
 from collections import deque
-from collections.abc import Iterable
 from contextlib import suppress
 
 from rrdns.health.state import TargetState
-from rrdns.model.targets import CheckKind, Reason, TargetKey
-from rrdns.prober.messages import Channel, Line, ProbeNow, Report, Watch
+from rrdns.model.targets import CheckKind, TargetKey
+from rrdns.prober.command_check import MAX_COMMANDS
+from rrdns.prober.messages import Channel, Line, Overridden, ProbeNow, Report, Request, Watch
 from rrdns.prober.scheduler import Scheduler
-from rrdns.prober.slow_checks import MAX_COMMANDS
 from rrdns.process.descriptors import allow
 from rrdns.process.signals import ignore_signals
 
 _REPORT_SECONDS = 0.5
 _REST_SECONDS = 0.02
-# Pause after reporting a state change. If both processes share a CPU core, finishing the probe
-# would otherwise preempt the server while it publishes the change.
-_YIELD_SECONDS = 0.002
-# The checker pauses after a state change at most once per this interval. The server batches further
-# changes, so they are not urgent.
-_CALM_SECONDS = 0.1
 _MAX_LINES = 1000
 # File descriptors reserved for the channel, the event loop and name resolution.
 _OTHER_FILES = 32
@@ -44,14 +36,9 @@ class Checker:
     def __init__(self) -> None:
         self.ended = asyncio.Event()
         self.channel = Channel(self._take, self.ended.set)
-        self._scheduler = Scheduler(
-            concurrency=1, on_change=self._report_change, on_news=self._report_first
-        )
+        self._scheduler = Scheduler(concurrency=1, on_change=self._report_change)
         self._lines: deque[logging.LogRecord] = deque(maxlen=_MAX_LINES)
         self._reported: dict[TargetKey, TargetState] = {}
-        self._counted: dict[tuple[TargetKey, Reason], int] = {}
-        self._voided = 0
-        self._calm_at = 0.0
         self._rest: asyncio.TimerHandle | None = None
         logging.getLogger().handlers[:] = [_LogBuffer(self._lines)]
 
@@ -64,32 +51,28 @@ class Checker:
                     await self.ended.wait()
         await self._scheduler.close()
 
-    def _take(self, request: Watch | ProbeNow) -> None:
-        if isinstance(request, ProbeNow):
-            self._scheduler.probe_now(request.target)
-            return
+    def _take(self, request: Request) -> None:
+        match request:
+            case ProbeNow(target):
+                self._scheduler.probe_now(target)
+            case Overridden(overrides, at):
+                self._scheduler.set_overrides(overrides, at)
+            case _:
+                self._watch(request)
+
+    def _watch(self, request: Watch) -> None:
         logging.getLogger().setLevel(request.level)
         if request.user is not None:
             # Imported late: only a server that was started as root has to drop privileges.
             from rrdns.process.privileges import become
 
             become(request.user, directories=(), readable=())
-        scheduler = self._scheduler
-        scheduler.set_concurrency(_allowed_concurrency(request))
-        scheduler.set_targets(
-            request.targets, added_by_reload=request.added_by_reload, used_by=request.used_by
-        )
-        scheduler.restore(request.states)
-        watched = scheduler.states
+        self._scheduler.set_concurrency(_allowed_concurrency(request))
+        self._scheduler.set_targets(request.targets, request.states, request.used_by)
+        watched = self._scheduler.states
         self._reported = {key: state for key, state in self._reported.items() if key in watched}
 
     def _report_change(self, key: TargetKey, state: TargetState) -> None:
-        self._report_first(key, state)
-        if (now := time.monotonic()) >= self._calm_at:
-            self._calm_at = now + _CALM_SECONDS
-            time.sleep(_YIELD_SECONDS)
-
-    def _report_first(self, key: TargetKey, state: TargetState) -> None:
         """Send one target's new state at once, and schedule a full report shortly afterwards.
 
         If a full report is already scheduled, the state is sent with it instead: the server batches
@@ -99,9 +82,7 @@ class Checker:
             self._rest = asyncio.get_running_loop().call_later(_REST_SECONDS, self._report)
             if self.channel.is_clear:
                 troubles = tuple(self._scheduler.troubles())
-                # Flap damping counts a failure only if it arrives with the state that it caused.
-                failures = self._take_failures((key, reason) for reason in Reason)
-                self.channel.send(Report({key: state}, failures, 0, troubles, ()))
+                self.channel.send(Report({key: state}, {}, 0, troubles, ()))
                 self._reported[key] = state
 
     def _report(self) -> None:
@@ -116,36 +97,18 @@ class Checker:
         states = {
             key: state for key, state in scheduler.states.items() if reported.get(key) is not state
         }
-        failures = self._take_failures(scheduler.failures)
+        failures, voided = scheduler.take_counts()
         lines = tuple(map(_line, self._lines))
         self._lines.clear()
-        voided = scheduler.voided - self._voided
         self.channel.send(Report(states, failures, voided, tuple(scheduler.troubles()), lines))
         reported |= states
-        # `_take_failures` only adds and updates counters. Replace them all with the scheduler's, to
-        # drop the counters of removed targets.
-        self._counted = dict(scheduler.failures)
-        self._voided = scheduler.voided
-
-    def _take_failures(
-        self, counters: Iterable[tuple[TargetKey, Reason]]
-    ) -> dict[tuple[TargetKey, Reason], int]:
-        """Return how much these failure counters grew since they were last reported."""
-        totals = self._scheduler.failures
-        grown = {
-            counter: totals[counter] - self._counted.get(counter, 0)
-            for counter in counters
-            if counter in totals and totals[counter] != self._counted.get(counter)
-        }
-        self._counted |= {counter: totals[counter] for counter in grown}
-        return grown
 
 
 def _allowed_concurrency(request: Watch) -> int:
     """Raise the limit of open files; return how many probes of each kind fit within it."""
-    kinds = {kind for target in request.targets for kind in target.settings.slow_checks}
+    kinds = {kind for target in request.targets for kind in target.settings.intervals}
     reserved = _OTHER_FILES + (CheckKind.COMMAND in kinds) * MAX_COMMANDS * _FILES_PER_COMMAND
-    connecting_kinds = 1 + len(kinds - {CheckKind.COMMAND})
+    connecting_kinds = max(1, len(kinds - {CheckKind.COMMAND}))
     files = allow(request.concurrency * connecting_kinds + reserved)
     return max(1, min(request.concurrency, (files - reserved) // connecting_kinds))
 

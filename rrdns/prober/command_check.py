@@ -9,15 +9,18 @@ import fcntl
 import os
 import re
 import signal
+import time
 from collections.abc import Mapping, Sequence
 from contextlib import ExitStack, suppress
 from dataclasses import dataclass
-from enum import StrEnum
 from typing import Final
 
+from rrdns.model.targets import Caution, CheckWarning, ProbeResult, Reason, Target
 from rrdns.model.texts import printable
-from rrdns.prober.spawn import prepare_handshakes
+from rrdns.prober.openssl_config import prepare_handshakes
+from rrdns.prober.probe import Transcript, TranscriptLine
 
+MAX_COMMANDS: Final = 16
 _MAX_OUTPUT_BYTES: Final = 4096
 _MAX_OUTPUT_LINES: Final = 20
 _MAX_REASON_CHARACTERS: Final = 200
@@ -29,29 +32,44 @@ _SLOT_TIMEOUT_SECONDS: Final = 60.0
 # server may have the same number; overwriting it keeps plugins from inheriting the channel.
 _LIFELINE_DESCRIPTOR: Final = 3
 _PLACEHOLDER: Final = re.compile(r"\{(\w+)\}")
-
-
-class CommandState(StrEnum):
-    """The state of a monitoring plugin. Only CRITICAL fails a node."""
-
-    OK = "ok"
-    WARNING = "warning"
-    CRITICAL = "critical"
-    # The plugin gave no verdict. The fault may be on this machine, so the node is not judged.
-    UNKNOWN = "unknown"
-
-
-_STATES: Final = {0: CommandState.OK, 1: CommandState.WARNING, 2: CommandState.CRITICAL}
+# A plugin that ends in any other way gives no verdict: the fault may be on this machine.
+_EXIT_CODES: Final[Mapping[int | None, tuple[Reason, Caution | None]]] = {
+    0: (Reason.OK, None),
+    1: (Reason.OK, Caution.COMMAND_WARNING),
+    2: (Reason.COMMAND_FAILED, None),
+}
 
 
 @dataclass(frozen=True, slots=True)
 class CommandResult:
     """How a plugin ended; `reason` is its status line or the error, and all text is printable."""
 
-    state: CommandState
     reason: str
     exit_code: int | None = None
     output: tuple[str, ...] = ()
+
+
+async def check_command(
+    target: Target, runner: "CommandRunner", transcript: Transcript | None = None
+) -> ProbeResult:
+    """Run the monitoring plugin for a target."""
+    settings = target.settings.command
+    assert settings is not None  # noqa: S101 - called only then
+    values = {"address": target.probed, "port": str(target.settings.port)}
+    arguments = expand_arguments(settings.arguments, values)
+    started = time.monotonic()
+    ended = await runner.run(arguments, timeout_seconds=settings.timeout_seconds)
+    seconds = time.monotonic() - started
+    if transcript is not None:
+        end = ended.reason if ended.exit_code is None else f"exit code {ended.exit_code}"
+        transcript += [
+            TranscriptLine(0.0, ">", " ".join(arguments)),
+            *(TranscriptLine(seconds, "<", line) for line in ended.output),
+            TranscriptLine(seconds, "*", end),
+        ]
+    reason, caution = _EXIT_CODES.get(ended.exit_code, (Reason.INCONCLUSIVE, Caution.INCONCLUSIVE))
+    warning = None if caution is None else CheckWarning(caution, ended.reason)
+    return ProbeResult(reason, text=ended.reason, seconds={"command": seconds}, warning=warning)
 
 
 def expand_arguments(command: Sequence[str], values: Mapping[str, str]) -> list[str]:
@@ -62,13 +80,11 @@ def expand_arguments(command: Sequence[str], values: Mapping[str, str]) -> list[
 class CommandRunner:
     """Runs at most `max_running` plugins at once; further ones wait in order of arrival."""
 
-    def __init__(self, max_running: int = 16) -> None:
+    def __init__(self, max_running: int = MAX_COMMANDS) -> None:
         self._max_running = max_running
         self._slots = asyncio.Semaphore(max_running)
 
-    async def run(
-        self, arguments: Sequence[str], *, timeout_seconds: float = 10.0
-    ) -> CommandResult:
+    async def run(self, arguments: Sequence[str], *, timeout_seconds: float) -> CommandResult:
         """Run a plugin and return its result. Raises nothing but CancelledError.
 
         The timeout excludes the wait for a free slot. The plugin's process group is always killed
@@ -179,20 +195,15 @@ def _lines(output: bytearray) -> tuple[str, ...]:
 def _result(exit_code: int, output: tuple[str, ...]) -> CommandResult:
     # In plugin output, the text after "|" is performance data.
     status_line = output[0].partition("|")[0].strip() if output else ""
-    if exit_code in _STATES and status_line:
+    if exit_code in _EXIT_CODES and status_line:
         reason = status_line
     else:
         ending = f"exit code {exit_code}" if exit_code >= 0 else f"killed by signal {-exit_code}"
         reason = f"{ending}: {status_line}" if status_line else ending
     return CommandResult(
-        _STATES.get(exit_code, CommandState.UNKNOWN),
-        printable(reason, _MAX_REASON_CHARACTERS),
-        exit_code if exit_code >= 0 else None,
-        output,
+        printable(reason, _MAX_REASON_CHARACTERS), exit_code if exit_code >= 0 else None, output
     )
 
 
 def _unknown(reason: str, output: tuple[str, ...] = ()) -> CommandResult:
-    return CommandResult(
-        CommandState.UNKNOWN, printable(reason, _MAX_REASON_CHARACTERS), None, output
-    )
+    return CommandResult(printable(reason, _MAX_REASON_CHARACTERS), None, output)

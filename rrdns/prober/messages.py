@@ -9,22 +9,18 @@ import io
 import pickle
 import struct
 import sys
-from collections.abc import Callable, Iterable, Mapping
-from dataclasses import dataclass, field, fields
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass, field
 from enum import Enum
-from operator import attrgetter
 from typing import Any, Final
 
-from rrdns.health import slowdown, state
-from rrdns.health.state import CheckState, TargetState
-from rrdns.model import targets
-from rrdns.model.targets import Check, CheckKind, ProbeResult, Reason, Target, TargetKey, Verdict
+from rrdns.health import check_state, damping, load, slowdown, state
+from rrdns.health.state import TargetState
+from rrdns.model import assessment, targets
+from rrdns.model.targets import Reason, Target, TargetKey, Verdict
 
 _LENGTH: Final = struct.Struct("!I")
 _MAX_BYTES: Final = 256 * 1024 * 1024
-
-# The slow-check states last transmitted for each target, so that unchanged ones can be omitted.
-_SlowStates = dict[TargetKey, Mapping[CheckKind, CheckState]]
 
 
 @dataclass(frozen=True, slots=True)
@@ -32,14 +28,13 @@ class Watch:
     """The server's request: check exactly these targets from now on.
 
     - `used_by` names the nodes that use each target, for the log.
-    - `states` are the known target states, from which a new checker continues.
+    - `states` are the states from which the checker starts for targets that are new to it.
     - `user` is the account to switch to, or None to keep the current one.
     - `level` is the log level.
     """
 
     targets: tuple[Target, ...]
     used_by: Mapping[TargetKey, str]
-    added_by_reload: bool
     concurrency: int
     states: Mapping[TargetKey, TargetState] = field(default_factory=dict)
     user: str | None = None
@@ -51,6 +46,17 @@ class ProbeNow:
     """The server's request: check this target now, because another server saw it fail."""
 
     target: TargetKey
+
+
+@dataclass(frozen=True, slots=True)
+class Overridden:
+    """The server's notice that operators have set or lifted (None) overrides at the time `at`."""
+
+    overrides: Mapping[TargetKey, Verdict | None]
+    at: float
+
+
+Request = Watch | ProbeNow | Overridden
 
 
 @dataclass(frozen=True, slots=True)
@@ -91,7 +97,6 @@ class Channel(asyncio.Protocol):
         self._on_message = on_message
         self._on_lost = on_lost
         self._received = bytearray()
-        self._slow: _SlowStates = {}
         self._transport: asyncio.Transport | None = None
 
     @property
@@ -99,11 +104,10 @@ class Channel(asyncio.Protocol):
         """Whether the channel is connected and its write buffer is empty."""
         return self._transport is not None and not self._transport.get_write_buffer_size()
 
-    def send(self, message: Watch | ProbeNow | Report) -> None:
+    def send(self, message: Request | Report) -> None:
         """Send a message; never blocks."""
         if self._transport is not None:
-            plain = _plain(message, self._slow) if type(message) is Report else message
-            data = pickle.dumps(plain, pickle.HIGHEST_PROTOCOL)
+            data = pickle.dumps(message, pickle.HIGHEST_PROTOCOL)
             self._transport.write(_LENGTH.pack(len(data)) + data)
 
     def close(self) -> None:
@@ -130,8 +134,7 @@ class Channel(asyncio.Protocol):
                 return
             message = bytes(received[_LENGTH.size : end])
             del received[:end]
-            decoded = _Reader(io.BytesIO(message)).load()
-            self._on_message(_report(self._slow, *decoded) if type(decoded) is tuple else decoded)
+            self._on_message(_Reader(io.BytesIO(message)).load())
 
     def connection_lost(self, exc: Exception | None) -> None:  # noqa: ARG002
         """Call `on_lost`, because the other process has closed the channel."""
@@ -139,43 +142,10 @@ class Channel(asyncio.Protocol):
         self._on_lost()
 
 
-# Unpickling classes and enum members is slow, and would delay failover. So the states in a report
-# are sent as plain tuples, and slow-check states only when they have changed.
-_OF_STATE: Final = attrgetter(*(each.name for each in fields(TargetState)))
-_OF_RESULT: Final = attrgetter(*(each.name for each in fields(ProbeResult)))
-_CHECKS: Final = {each.value: each for each in Check}
-_VERDICTS: Final = {each.value: each for each in Verdict}
-_REASONS: Final = {each.value: each for each in Reason}
-
-
-def _plain(report: Report, sent: _SlowStates) -> tuple[Any, ...]:
-    states = []
-    for key, each in report.states.items():
-        address, port, check = key
-        verdict, since, successes, failures, last, *rest = _OF_STATE(each)
-        if sent.get(key) is each.slow:
-            rest[-1] = None
-        sent[key] = each.slow
-        last = last and (str(last.reason), *_OF_RESULT(last)[1:])
-        states.append(
-            (address, port, str(check), str(verdict), since, successes, failures, last, rest)
-        )
-    return states, report.failures, report.voided, report.troubles, report.log
-
-
-def _report(received: _SlowStates, plain: Iterable[tuple[Any, ...]], *others: Any) -> Report:
-    states = {}
-    for address, port, check, verdict, since, successes, failures, last, rest in plain:
-        result = last and ProbeResult(_REASONS[last[0]], *last[1:])
-        key = TargetKey(address, port, _CHECKS[check])
-        rest[-1] = received[key] = received[key] if rest[-1] is None else rest[-1]
-        states[key] = TargetState(_VERDICTS[verdict], since, successes, failures, result, *rest)
-    return Report(states, *others)
-
-
+_MODULES: Final = (assessment, check_state, damping, load, slowdown, state, targets)
 _CLASSES: Final = {
     (module.__name__, name): cls
-    for module in (slowdown, state, targets, sys.modules[__name__])
+    for module in (*_MODULES, sys.modules[__name__])
     for name, cls in vars(module).items()
     if isinstance(cls, type) and cls.__module__ == module.__name__
 }

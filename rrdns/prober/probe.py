@@ -9,6 +9,7 @@ import errno
 import time
 from collections.abc import Callable, Iterator
 from contextlib import suppress
+from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING, Final, Literal, NamedTuple, Protocol
 
@@ -45,6 +46,9 @@ class TranscriptLine(NamedTuple):
     text: str
 
 
+Transcript = list[TranscriptLine]
+
+
 class Prober(Protocol):
     """The signature of a function that probes one target, such as `probe`."""
 
@@ -63,7 +67,7 @@ async def probe(
     *,
     helo: str | None = None,
     on_verdict: Callable[[ProbeResult], None] | None = None,
-    transcript: list[TranscriptLine] | None = None,
+    transcript: Transcript | None = None,
     certificates: list[bytes] | None = None,
     new_dialogue: Callable[[str], Dialogue] | None = None,
 ) -> ProbeResult:
@@ -100,7 +104,7 @@ class _Probe:
         target: Target,
         helo: str | None,
         on_verdict: Callable[[ProbeResult], None] | None,
-        transcript: list[TranscriptLine] | None,
+        transcript: Transcript | None,
         new_dialogue: Callable[[str], Dialogue] | None,
     ) -> None:
         self._new_dialogue = new_dialogue
@@ -143,7 +147,7 @@ class _Probe:
             self._link.close()
         assert self._result is not None  # noqa: S101 - every path above ends with a verdict
         self._lap()
-        return self._result.measured(dict(self._seconds), self._result.tls)
+        return replace(self._result, seconds=dict(self._seconds))
 
     def _on_connected(self) -> None:
         settings = self._settings
@@ -263,7 +267,7 @@ class _Probe:
     def _judge(self, result: ProbeResult) -> None:
         self._lap()
         self._learn_session()
-        self._result = result.measured(dict(self._seconds), self._session)
+        self._result = replace(result, seconds=dict(self._seconds), tls=self._session)
         if self._on_verdict is not None:
             self._on_verdict(self._result)
 

@@ -11,7 +11,7 @@ from collections import deque
 from collections.abc import Callable
 from contextlib import suppress
 
-from rrdns.prober.messages import Channel, ProbeNow, Report, Watch
+from rrdns.prober.messages import Channel, Report, Request
 
 # The size of one read from the checker. With a larger size, malloc would call mmap for each read
 # (see `process/memory.py`), which is ten times slower.
@@ -73,7 +73,7 @@ class Reports:
         """Whether a checker process is connected."""
         return self._channel is not None
 
-    def send(self, request: Watch | ProbeNow) -> None:
+    def send(self, request: Request) -> None:
         """Send a request to the checker process; do nothing if none is connected."""
         if self._channel is not None:
             self._channel.send(request)

@@ -8,38 +8,45 @@ import asyncio
 import logging
 import random
 import time
+from collections import Counter
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import replace
+from functools import partial
 from types import MappingProxyType
 from typing import Final
 
-from rrdns.health.combined import cautions, configured, step_slow
 from rrdns.health.event_counts import Tally
-from rrdns.health.events import describe_change, describe_fits, describe_result, describe_warning
+from rrdns.health.events import describe_result
 from rrdns.health.lateness import BEAT_SECONDS, StallDetector, excuses
-from rrdns.health.state import TargetState, health, new_state, next_interval_seconds, step
-from rrdns.health.votes import is_news
-from rrdns.health.watched import Passed, WatchedTarget, is_probed, watch
-from rrdns.model.targets import (
-    Caution,
-    CheckKind,
-    Health,
-    Outcome,
-    ProbeResult,
-    Reason,
-    Target,
-    TargetKey,
-    Verdict,
+from rrdns.health.state import (
+    TargetState,
+    configured,
+    expired,
+    new_state,
+    next_seconds,
+    overridden,
+    step,
+    with_fast,
 )
-from rrdns.prober.host_names import probe_hosts
-from rrdns.prober.hostname import HostName
+from rrdns.health.watched import Passed, WatchedTarget
+from rrdns.model.targets import CheckKind, ProbeResult, Reason, Target, TargetKey, Verdict
+from rrdns.prober.agent_check import check_agent
+from rrdns.prober.certificate_check import probe_hosts
+from rrdns.prober.command_check import MAX_COMMANDS, CommandRunner, check_command
+from rrdns.prober.helo_name import HeloName
 from rrdns.prober.pacer import Pacer, Run
 from rrdns.prober.probe import Prober
-from rrdns.prober.slow_checks import SlowChecks
+from rrdns.prober.state_log import log_changes, log_tlsa, log_warnings
+from rrdns.prober.transaction_check import check_transaction
 
 logger = logging.getLogger("rrdns.health")
 
 _JITTER: Final = 0.1
+# Checks other than the fast one start this much of their interval early, which leaves time for a
+# slow reply.
+_LEAD: Final = 0.05
+# The minimum time between transactions to a node whose fast check is flapping.
+_MIN_GAP_SECONDS: Final = 10.0
 # The first probes start at this spacing, but all within a second, so that startup stays fast.
 _SPREAD_SECONDS: Final = 0.002
 _SPREAD_STARTS: Final = 500
@@ -50,22 +57,20 @@ _STOPPED_SECONDS: Final = 5.0
 _BEHIND_SECONDS: Final = 5.0
 _LOG_AGAIN_SECONDS: Final = 60.0
 
-OnState = Callable[[TargetKey, TargetState], object]
-
 
 class Scheduler:
-    """Probes targets, keeps their states, and calls `on_change` when an effective state changes.
+    """Runs all checks of all targets, and keeps their states.
 
+    Each kind of check has its own pacer with its own limit, so that no kind can hold up another.
     Use from one event loop only.
 
-    - `on_change` is called before the change is logged.
-    - `on_news` is called with a state that cluster peers need: one that changes a vote, or a first
-      failure.
-    - `concurrency` limits the number of simultaneous probes.
+    - `on_change` is called with each state that the server needs at once, before it is logged.
+    - `concurrency` limits the number of simultaneous probes of each kind.
     - `clock` is the event loop's monotonic clock, in seconds.
+    - `failures` and `voided` count failed checks and discarded results until `take_counts`.
     - `stuck` lists the targets that were due but have had no result for longer than a verdict is
       valid.
-    - `blind` counts the targets whose results have been discarded for several seconds because the
+    - `starved` counts the targets whose results have been discarded for several seconds because the
       event loop is overloaded.
     """
 
@@ -73,55 +78,55 @@ class Scheduler:
         self,
         *,
         concurrency: int,
-        on_change: OnState,
-        on_news: OnState = lambda _key, _state: None,
+        on_change: Callable[[TargetKey, TargetState], object],
         prober: Prober = probe_hosts,
         clock: Callable[[], float] = time.monotonic,
     ) -> None:
-        self.failures: dict[tuple[TargetKey, Reason], int] = {}
+        self.failures: Counter[tuple[TargetKey, Reason]] = Counter()
         self.voided = 0
         self.stuck: tuple[TargetKey, ...] = ()
-        self.blind = 0
+        self.starved = 0
         self._on_change = on_change
-        self._on_news = on_news
         self._prober = prober
         self._clock = clock
         self._random = random.Random()  # noqa: S311 - spreads load, guards nothing
         self._watched: dict[TargetKey, WatchedTarget] = {}
-        self._healths: dict[TargetKey, Health] = {}
-        self._pacer = Pacer(self._probe, self._ended, concurrency=concurrency, clock=clock)
+        self._pacers = {
+            kind: Pacer(work, partial(self._ended, kind), concurrency=limit, clock=clock)
+            for kind, work, limit in (
+                (CheckKind.FAST, self._check_fast, concurrency),
+                (CheckKind.TRANSACTION, self._check_transaction, concurrency),
+                (CheckKind.AGENT, self._check_agent, concurrency),
+                (CheckKind.COMMAND, self._check_command, MAX_COMMANDS),
+            )
+        }
+        self._fast = self._pacers[CheckKind.FAST]
+        self._runner = CommandRunner()
         self._pulse = StallDetector(clock())
         self._timer: asyncio.TimerHandle | None = None
         self._sweep_at = self._log_behind_at = float("-inf")
         self._tally = Tally()
-        self._host_name = HostName()
+        self._helo = HeloName()
         self._hurried: set[TargetKey] = set()
         self._passed: Passed = {}
-        self._warned: dict[TargetKey, set[tuple[CheckKind, Caution]]] = {}
-        self._slow_checks = SlowChecks(
-            self._watched,
-            self._take_slow,
-            is_late=lambda: self._timer is not None and self._pulse.is_late(clock()),
-            own_name=lambda: self._host_name.text,
-            concurrency=concurrency,
-            clock=clock,
-        )
 
     @property
     def states(self) -> Mapping[TargetKey, TargetState]:
         """The state of every target; an expired verdict may remain for up to a second."""
         return {key: watched.state for key, watched in self._watched.items()}
 
-    def healths(self) -> dict[TargetKey, Health]:
-        """Return the effective state of every target."""
-        return self._healths.copy()
+    def take_counts(self) -> tuple[dict[tuple[TargetKey, Reason], int], int]:
+        """Return `failures` and `voided`, and reset them."""
+        counts = dict(self.failures), self.voided
+        self.failures, self.voided = Counter(), 0
+        return counts
 
     def troubles(self) -> Iterable[str]:
         """Describe problems that prevent health checks from running; down nodes are not listed."""
         if self._timer is not None and self._clock() - self._pulse.due >= _STOPPED_SECONDS:
             yield "the health check watchdog has stopped"
-        if self.blind:
-            yield f"this machine is too busy to check {self.blind} addresses in time"
+        if self.starved:
+            yield f"this machine is too busy to check {self.starved} addresses in time"
         if self.stuck:
             others = f" and of {len(self.stuck) - 1} others" if len(self.stuck) > 1 else ""
             first = f"{self.stuck[0].address} port {self.stuck[0].port}"
@@ -129,66 +134,60 @@ class Scheduler:
 
     def set_concurrency(self, concurrency: int) -> None:
         """Limit the running probes; if more are running, some have to end before others start."""
-        self._pacer.set_concurrency(concurrency)
-        self._slow_checks.set_concurrency(concurrency)
+        for kind in (CheckKind.FAST, CheckKind.TRANSACTION, CheckKind.AGENT):
+            self._pacers[kind].set_concurrency(concurrency)
 
     def set_targets(
         self,
         targets: Iterable[Target],
-        *,
-        added_by_reload: bool,
+        states: Mapping[TargetKey, TargetState] = MappingProxyType({}),
         used_by: Mapping[TargetKey, str] = MappingProxyType({}),
     ) -> None:
         """Probe exactly these targets from now on; a target with the same key keeps its state.
 
-        `used_by` names the nodes that use each target, for the log. Does not call `on_change`,
-        because the caller publishes a new snapshot anyway.
+        `states` has the initial states of new targets. `used_by` names the nodes that use each
+        target, for the log. Does not call `on_change`, because the server knows these states.
         """
         wanted = {target.key: target for target in targets}
         for key in self._watched.keys() - wanted.keys():
-            self._forget(key)
+            self._cancel(key)
+            del self._watched[key]
         now = self._clock()
-        fresh = new_state(now, added_by_reload)
         starts = 0
         for key, target in wanted.items():
             watched = self._watched.get(key)
-            if watched is None:
-                added = self._watched[key] = watch(target, used_by.get(key, ""), fresh, now)
-                self._healths[key] = health(added.state)
-            else:
-                watched.used_by = used_by.get(key, "")
-                if watched.target == target:
-                    continue
-                self._pacer.give_up(key)
-                self._slow_checks.stop(key)
-                watched.retarget(target, now)
-                self._healths[key] = health(watched.state)
-            at = now + starts % _SPREAD_STARTS * _SPREAD_SECONDS
-            self._slow_checks.start(key, at)
-            if is_probed(target):
-                self._pacer.plan(key, at, urgent=watched is None)
+            if is_new := watched is None:
+                state = states.get(key) or new_state(target.settings, now)
+                watched = self._watched[key] = WatchedTarget(target, "", state, now)
+            watched.used_by = used_by.get(key, "")
+            if is_new or watched.target != target:
+                watched.target = target
+                watched.state = configured(watched.state, target.settings, now)
+                self._start(watched, now + starts % _SPREAD_STARTS * _SPREAD_SECONDS, urgent=is_new)
                 starts += 1
         if self._timer is None:
             self._pulse = StallDetector(now)
             self._arm()
 
-    def _forget(self, key: TargetKey) -> None:
-        self._pacer.give_up(key)
-        self._slow_checks.stop(key)
-        self._warned.pop(key, None)
-        for reason in self._watched[key].failed_by:
-            del self.failures[key, reason]
-        del self._watched[key], self._healths[key]
+    def _start(self, watched: WatchedTarget, at: float, *, urgent: bool) -> None:
+        """Schedule a first run of each of a target's checks, instead of any others."""
+        key, intervals = watched.target.key, watched.target.settings.intervals
+        self._cancel(key)
+        watched.transaction_started = None
+        for kind, interval in intervals.items():
+            # The first transaction normally follows the first success of the fast check.
+            waits = kind is CheckKind.TRANSACTION and CheckKind.FAST in intervals
+            self._pacers[kind].plan(key, at + interval if waits else at, urgent=urgent)
 
-    def restore(self, states: Mapping[TargetKey, TargetState]) -> None:
-        """Set the states from before a restart, for targets without a verdict."""
-        for key, state in states.items():
-            watched = self._watched.get(key)
-            if watched is None:
-                continue
-            if watched.state.verdict is Verdict.UNKNOWN or not is_probed(watched.target):
-                watched.state = configured(state, watched.target.settings, self._clock())
-                self._healths[key] = health(watched.state)
+    def _cancel(self, key: TargetKey) -> None:
+        for pacer in self._pacers.values():
+            pacer.give_up(key)
+
+    def set_overrides(self, overrides: Mapping[TargetKey, Verdict | None], at: float) -> None:
+        """Record that operators have set or lifted (None) the overrides of these targets."""
+        for key, override in overrides.items():
+            watched = self._watched[key]
+            self._enter(watched, overridden(watched.state, override, at, watched.target.settings))
 
     def probe_now(self, key: TargetKey) -> None:
         """Probe a target now, because another server saw it fail.
@@ -197,152 +196,149 @@ class Scheduler:
         first failure would not be an independent confirmation.
         """
         watched = self._watched.get(key)
-        if watched is None or not is_probed(watched.target) or watched.state.failures:
+        if watched is None or CheckKind.FAST not in watched.state.checks:
             return
-        if watched.state.verdict is not Verdict.DOWN:
+        if watched.state.verdict is not Verdict.DOWN and not watched.state.fast.failures:
             self._hurried.add(key)
-            self._pacer.plan(key, self._clock(), urgent=True)
+            self._fast.plan(key, self._clock(), urgent=True)
 
     async def close(self) -> None:
         """Stop all probes and wait until their connections are closed."""
         self._disarm()
-        await asyncio.gather(self._pacer.close(), self._slow_checks.close())
+        await asyncio.gather(*(pacer.close() for pacer in self._pacers.values()))
 
-    # --- running one probe and applying its result ----------------------------------------------
+    # --- running one check ----------------------------------------------------------------------
 
-    async def _probe(self, run: Run) -> None:
+    async def _check_fast(self, run: Run) -> None:
         watched = self._watched[run.key]
         watched.quiet_since += run.waited_seconds
-        was_down = watched.state.fast_verdict is Verdict.DOWN
+        was_down = watched.state.fast.verdict is Verdict.DOWN
         counted: ProbeResult | None = None
 
         def on_verdict(result: ProbeResult) -> None:
             nonlocal counted
             run.may_overlap = False
-            if not run.given_up and self._take(run, watched, result):
-                counted = watched.state.last
+            if not run.given_up and (counted := self._screened(run, watched, result)):
+                self._take(run, CheckKind.FAST, counted)
 
-        helo = watched.target.settings.helo or self._host_name.text
+        helo = watched.target.settings.helo or self._helo.text
         result = await self._prober(watched.target, helo=helo, on_verdict=on_verdict)
-        if counted is not None and watched.state.last is counted:
+        fast = watched.state.fast
+        if counted is not None and fast.last is counted:
             # The result was counted before QUIT. Update its timings to include QUIT, without
             # counting it again.
-            watched.state = replace(
-                watched.state, last=counted.measured(result.seconds, counted.tls)
-            )
-            if watched.state.successes and CheckKind.TRANSACTION in watched.state.slow:
-                is_returning = was_down and watched.state.successes == 1
-                self._slow_checks.note_fast_success(run.key, was_down=is_returning)
+            last = replace(counted, seconds=result.seconds)
+            watched.state = with_fast(watched.state, replace(fast, last=last))
+            if fast.successes and CheckKind.TRANSACTION in watched.state.checks:
+                self._follow_with_transaction(watched, was_down=was_down and fast.successes == 1)
 
-    def _ended(self, run: Run, error: BaseException | None) -> None:
+    def _screened(
+        self, run: Run, watched: WatchedTarget, result: ProbeResult
+    ) -> ProbeResult | None:
+        """Return the result of a fast check as it counts, or None if it is discarded."""
+        now = self._clock()
+        is_late = self._pulse.is_late(now) or now <= run.excused_until
+        if watched.excuses_lateness(now, is_late=excuses(result) and is_late):
+            self.voided += 1
+            self._tally.add("event=probe_void", watched.words)
+            return None
+        watched.quiet_since = now
+        result = watched.judged(result, now, self._passed)
+        if result.ok:
+            watched.passed_probe_started = max(watched.passed_probe_started, run.started)
+            return result
+        self.failures[run.key, result.reason] += 1
+        if result.reason is Reason.LOCAL and not watched.state.fast.is_local:
+            self._tally.add(f"event=probe_local {describe_result(result)}", watched.words)
+        # Discard a failure if a probe that started later has already passed.
+        return None if run.started < watched.passed_probe_started else result
+
+    def _follow_with_transaction(self, watched: WatchedTarget, *, was_down: bool) -> None:
+        """Schedule a transaction for a new or recovering target that passed the fast check.
+
+        Its SMTP server may be up while its content filter is not yet running.
+        """
+        pacer, key = self._pacers[CheckKind.TRANSACTION], watched.target.key
+        if watched.transaction_started is None:
+            pacer.plan(key, self._clock(), urgent=True)
+        elif was_down and not pacer.is_running(key):
+            gap = min(watched.target.settings.intervals[CheckKind.TRANSACTION], _MIN_GAP_SECONDS)
+            pacer.plan(key, max(self._clock(), watched.transaction_started + gap), urgent=True)
+
+    async def _check_transaction(self, run: Run) -> None:
         watched = self._watched[run.key]
+        if watched.state.fast.verdict is Verdict.DOWN and not watched.state.fast.successes:
+            return
+        watched.transaction_started = run.started
+
+        def other_nodes() -> dict[Target, TargetState]:
+            # Of a node's targets, prefer one that is up.
+            others = sorted(self._watched.values(), key=lambda one: one.state.verdict is Verdict.UP)
+            by_node = {other.node: other for other in others if other.node != watched.node}
+            return {other.target: other.state for other in by_node.values()}
+
+        result = await check_transaction(
+            watched.target, watched.state, self._helo.text, other_nodes
+        )
+        # A stall of this event loop may have caused a timeout or a closed connection.
+        is_late = self._timer is not None and self._pulse.is_late(self._clock())
+        if not (is_late and result.code in (None, 421)):
+            self._take(run, CheckKind.TRANSACTION, result)
+
+    async def _check_agent(self, run: Run) -> None:
+        self._take(run, CheckKind.AGENT, await check_agent(self._watched[run.key].target))
+
+    async def _check_command(self, run: Run) -> None:
+        target = self._watched[run.key].target
+        self._take(run, CheckKind.COMMAND, await check_command(target, self._runner))
+
+    def _ended(self, kind: CheckKind, run: Run, error: BaseException | None) -> None:
+        """Schedule a check's next run."""
+        watched, pacer = self._watched[run.key], self._pacers[kind]
+        check, settings = watched.state.checks[kind], watched.target.settings
         if error is not None:
-            logger.error("event=probe_error %s", watched.words, exc_info=error)
-        if self._pacer.is_running(run.key) or (
-            watched.state.failures and self._pacer.is_overlapping(run.key)
-        ):
+            logger.error("event=probe_error %s%s", watched.words, _kind(kind), exc_info=error)
+        if pacer.is_running(run.key) or (check.failures and pacer.is_overlapping(run.key)):
             # Another probe of this target is still running, and will schedule the next one.
             return
-        now = self._clock()
-        settings = watched.target.settings
-        pace = next_interval_seconds(watched.state, settings)
+        now, pace = self._clock(), next_seconds(watched.state, kind, settings)
         at = run.started + pace
-        is_confirming = watched.state.failures and watched.state.fast_verdict is not Verdict.DOWN
-        if run.key in self._hurried and not is_confirming:
+        if kind is not CheckKind.FAST:
+            at -= pace * _LEAD
+        elif run.key in self._hurried and (check.verdict is Verdict.DOWN or not check.failures):
             # Cluster peers triggered this probe, so all servers now probe this target at the same
             # time. Move the next probe by a random amount: staggered probes detect the next failure
             # sooner.
             self._hurried.discard(run.key)
             at -= pace * self._random.random()
         if at > now:
-            earliest = max(now, at - pace * _JITTER)
-            at = self._pacer.agenda.place(earliest, at, self._random.random())
-        self._pacer.plan(run.key, max(at, now), urgent=pace < settings.interval_seconds)
+            at = pacer.agenda.place(max(now, at - pace * _JITTER), at, self._random.random())
+        pacer.plan(run.key, max(at, now), urgent=pace < settings.intervals[kind])
 
-    def _take(self, run: Run, watched: WatchedTarget, result: ProbeResult) -> bool:
-        """Apply a probe result to the target's state; return False if it was discarded."""
-        key, now = run.key, self._clock()
-        if logger.isEnabledFor(logging.DEBUG):
-            logger.debug("event=probe %s %s", watched.words, describe_result(result))
-        is_late = self._pulse.is_late(now) or now <= run.excused_until
-        if watched.excuses_lateness(now, is_late=excuses(result) and is_late):
-            self.voided += 1
-            self._tally.add("event=probe_void", watched.words)
-            return False
-        watched.quiet_since = now
-        result = watched.judged(result, now, self._passed)
-        if result.ok:
-            watched.passed_probe_started = max(watched.passed_probe_started, run.started)
-        else:
-            self._count(key, watched, result.reason)
-            if run.started < watched.passed_probe_started:
-                # Discard this failure, because a probe that started later has already passed.
-                return False
-        before = watched.state.last
-        if result.reason is Reason.LOCAL and (before is None or before.reason is not Reason.LOCAL):
-            self._tally.add(f"event=probe_local {describe_result(result)}", watched.words)
-        state = step(watched.state, result, now, watched.target.settings)
-        news = is_news(watched.state, state)
-        self._enter(key, watched, state)
-        if news:
-            self._on_news(key, state)
-        if state.slowdown is not None or key in self._warned:
-            self._log_warnings(key, watched)
-        return True
+    # --- applying a result ----------------------------------------------------------------------
 
-    def _take_slow(self, key: TargetKey, kind: CheckKind, outcome: Outcome) -> None:
-        """Count one outcome of a transaction, agent or command check."""
-        watched, result = self._watched[key], outcome.result
-        if logger.isEnabledFor(logging.DEBUG):
-            logger.debug("event=probe %s kind=%s %s", watched.words, kind, describe_result(result))
-        if result.reason.is_failure:
-            self._count(key, watched, result.reason)
-        before = watched.state
-        state = step_slow(before, kind, outcome, self._clock(), watched.target.settings)
-        self._enter(key, watched, state)
-        # Also report a slow check's first result at once, because server startup waits for it.
-        if is_news(before, state) or before.awaits_slow_check != state.awaits_slow_check:
-            self._on_news(key, state)
-        self._log_warnings(key, watched)
-
-    def _log_warnings(self, key: TargetKey, watched: WatchedTarget) -> None:
-        """Log each health check warning of a target that has just appeared or cleared."""
-        if watched.state.fast_verdict is Verdict.DOWN:
+    def _take(self, run: Run, kind: CheckKind, result: ProbeResult) -> None:
+        if run.given_up:
             return
-        warnings = {(each.check, each.caution): each for each in cautions(watched.state)}
-        logged = self._warned.pop(key, set())
-        for new in warnings.keys() - logged:
-            logger.warning(
-                "event=check_warning %s %s", watched.words, describe_warning(warnings[new])
-            )
-        for kind, caution in logged - warnings.keys():
-            logger.info(
-                "event=check_warning_over %s kind=%s warning=%s", watched.words, kind, caution
-            )
-        if warnings:
-            self._warned[key] = set(warnings)
+        watched = self._watched[run.key]
+        if logger.isEnabledFor(logging.DEBUG):
+            logger.debug("event=probe %s%s %s", watched.words, _kind(kind), describe_result(result))
+        if kind is not CheckKind.FAST and result.reason.is_failure:
+            self.failures[run.key, result.reason] += 1
+        state = step(watched.state, kind, result, self._clock(), watched.target.settings)
+        self._enter(watched, state)
+        log_warnings(watched)
+        if result.tlsa:
+            log_tlsa(watched, result)
 
-    def _count(self, key: TargetKey, watched: WatchedTarget, reason: Reason) -> None:
-        self.failures[key, reason] = self.failures.get((key, reason), 0) + 1
-        if reason not in watched.failed_by:
-            watched.failed_by += (reason,)
-
-    def _enter(self, key: TargetKey, watched: WatchedTarget, state: TargetState) -> None:
+    def _enter(self, watched: WatchedTarget, state: TargetState) -> None:
         """Store a target's new state, and report what has changed."""
         before, watched.state = watched.state, state
-        left_or_joined = "" if not (before.fits or state.fits) else describe_fits(before, state)
-        effective = health(state)
-        if left_or_joined or effective is not self._healths[key]:
-            self._healths[key] = effective
-            self._on_change(key, state)
-        if state.verdict is not before.verdict:
-            level = logging.INFO if state.verdict is Verdict.UP else logging.WARNING
-            change = describe_change(before, state)
-            logger.log(level, "event=target_state %s %s", watched.words, change)
-        if left_or_joined:
-            logger.warning("event=target_fits %s %s", watched.words, left_or_joined)
-        if state.last is not None and state.last.tlsa:
-            _log_tlsa(watched, state.last)
+        # Cluster peers need a first failure, and the server's start waits for first results.
+        old, new = ((each.assessment, each.is_doubted, each.awaited) for each in (before, state))
+        if new != old:
+            self._on_change(watched.target.key, state)
+            log_changes(watched.words, before, state)
 
     # --- periodic checks for event loop stalls and expired states -------------------------------
 
@@ -367,23 +363,23 @@ class Scheduler:
         if now >= self._sweep_at:
             self._sweep_at = now + _POLL_SECONDS
             self._sweep_targets(now)
-            if not any(is_probed(watched.target) for watched in self._watched.values()):
+            if not any(CheckKind.FAST in each.state.checks for each in self._watched.values()):
                 # Stop the timer while there is nothing to probe, to save CPU.
                 self._disarm()
 
     def _overlap_overdue(self, now: float) -> None:
-        for run in self._pacer.running:
+        for run in self._fast.running:
             if run.given_up or not run.may_overlap:
                 continue
             if self._watched[run.key].is_overdue(now - run.started):
-                self._pacer.overlap(run)
+                self._fast.overlap(run)
 
     def _excuse(self, stall: float, now: float) -> None:
         """Deduct an event loop stall from the age of all verdicts and running probes."""
         logger.warning("event=stalled seconds=%.3f", stall)
         for watched in self._watched.values():
             watched.excuse(stall, now)
-        for run in self._pacer.running:
+        for run in self._fast.running:
             run.started = min(now, run.started + stall)
             # Keep discarding timeouts for a while: the loop must first work off its backlog.
             run.excused_until = now + stall
@@ -392,12 +388,12 @@ class Scheduler:
         for event, count, example in self._tally.take():
             logger.warning("%s probes=%d %s", event, count, example)
         self._give_up_hung(now)
-        agenda = self._pacer.agenda
+        agenda = self._fast.agenda
         stuck = []
-        self.blind = sum(watched.is_blind(now) for watched in self._watched.values())
+        self.starved = sum(watched.is_starved(now) for watched in self._watched.values())
         for key, watched in self._watched.items():
-            if (lapsed := watched.lapsed(now)) is not None:
-                self._enter(key, watched, lapsed)
+            if (state := expired(watched.state, now, watched.target.settings)) is not watched.state:
+                self._enter(watched, state)
             if watched.is_stuck(now) and watched.is_stuck(now - agenda.waiting_seconds(key, now)):
                 stuck.append(key)
         self.stuck = tuple(stuck)
@@ -405,25 +401,18 @@ class Scheduler:
         if behind > _BEHIND_SECONDS and now >= self._log_behind_at:
             self._log_behind_at = now + _LOG_AGAIN_SECONDS
             logger.warning(
-                "event=probes_behind seconds=%.1f concurrency=%d", behind, self._pacer.concurrency
+                "event=probes_behind seconds=%.1f concurrency=%d", behind, self._fast.concurrency
             )
 
     def _give_up_hung(self, now: float) -> None:
-        for run in self._pacer.running:
+        for run in self._fast.running:
             seconds = now - run.started
             if not run.given_up and self._watched[run.key].is_hung(seconds):
                 words = self._watched[run.key].words
                 logger.error("event=probe_hung seconds=%.1f %s", seconds, words)
-                self._pacer.give_up(run.key)
-                self._pacer.plan(run.key, now)
+                self._fast.give_up(run.key)
+                self._fast.plan(run.key, now)
 
 
-def _log_tlsa(watched: WatchedTarget, result: ProbeResult) -> None:
-    """Log when a certificate starts or stops matching TLSA; `dane: warn` changes no state."""
-    hosts = tuple(host for host, matching in result.tlsa if not matching)
-    if hosts != watched.tlsa_mismatches:
-        watched.tlsa_mismatches = hosts
-        if hosts:
-            logger.warning("event=tlsa_mismatch %s hosts=%s", watched.words, ",".join(hosts))
-        else:
-            logger.info("event=tlsa_match %s", watched.words)
+def _kind(kind: CheckKind) -> str:
+    return "" if kind is CheckKind.FAST else f" kind={kind}"

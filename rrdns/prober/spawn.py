@@ -7,16 +7,14 @@ import signal
 import socket
 import sys
 import traceback
-from collections.abc import MutableMapping
 from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 
+from rrdns.prober.openssl_config import PATH, VARIABLE, prepare_handshakes
 from rrdns.process.signals import SERVER_SIGNALS, blocking_signals
 
 _CHANNEL = 3
-_SETTINGS = "OPENSSL_CONF"
-_OPENSSL = Path(__file__).with_name("openssl.cnf")
 
 
 @dataclass(slots=True, eq=False)
@@ -34,11 +32,6 @@ class CheckerProcess:
             self.is_gone = True
             os.kill(self.pid, signal.SIGKILL)
             os.waitpid(self.pid, 0)
-
-
-def prepare_handshakes(environment: MutableMapping[str, str]) -> None:
-    """Point OPENSSL_CONF at the checker's OpenSSL configuration, unless it is already set."""
-    environment.setdefault(_SETTINGS, str(_OPENSSL))
 
 
 def fork_checker() -> CheckerProcess:
@@ -71,8 +64,8 @@ def fork_checker() -> CheckerProcess:
                     with suppress(OSError):
                         os.close(int(file.name))
             gc.enable()
-            if _SETTINGS not in os.environ and not read_settings(os.fsencode(_OPENSSL), None, 0):
-                raise ChildProcessError(f"OpenSSL cannot read {_OPENSSL}")
+            if VARIABLE not in os.environ and not read_settings(os.fsencode(PATH), None, 0):
+                raise ChildProcessError(f"OpenSSL cannot read {PATH}")
             run(channel)
         except BaseException:
             traceback.print_exc()

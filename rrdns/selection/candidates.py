@@ -5,9 +5,10 @@ from enum import Enum, auto
 from types import MappingProxyType
 from typing import NamedTuple
 
-from rrdns.model.conditions import ORDINARY, Condition, Conditions
-from rrdns.model.hosts import OWN_ADDRESS, Member
-from rrdns.model.targets import Health, Override, TargetKey, Verdict
+from rrdns.model.assessment import UNASSESSED, Assessment, Assessments, Failure
+from rrdns.model.hosts import OWN_ADDRESS, Host, Member
+from rrdns.model.names import to_text
+from rrdns.model.targets import Dane, Override, Verdict
 
 # Keyed by (node, role). The role None applies to each role that has no override of its own.
 Overrides = Mapping[tuple[str, str | None], Override]
@@ -18,7 +19,7 @@ class Eligibility(Enum):
     """How selection treats an address, given its health state and any override.
 
     - UNVERIFIED: the address has no verdict, and counts as healthy.
-    - PENDING: a reload added the address, and it has no verdict yet.
+    - PENDING: the address has yet to pass its checks.
     - FULL: the address replies 421 while its host is under load.
     - DRAINED: an operator or the node's agent took the address out of rotation.
     """
@@ -31,28 +32,18 @@ class Eligibility(Enum):
     DRAINED = auto()
 
 
-_STANDINGS = {
-    Health.UP: Eligibility.HEALTHY,
-    Health.UNKNOWN: Eligibility.UNVERIFIED,
-    Health.PENDING: Eligibility.PENDING,
-    Health.DOWN: Eligibility.FAILED,
-    Health.UNFIT: Eligibility.FAILED,
-}
-
-
 class Candidate(NamedTuple):
-    """A host's member with its state; `checked` is its health before any override applies."""
+    """A host's member with its assessment for that host, before any override applies."""
 
     member: Member
     standing: Eligibility
-    checked: Health
+    assessment: Assessment
     override: Override | None
-    condition: Condition
 
     @property
-    def health(self) -> Health:
-        """The effective state: an override takes precedence over the checks."""
-        return self.checked if self.override is None else Health(self.override.state.value)
+    def effective(self) -> Assessment:
+        """The assessment that counts: an override takes precedence over the checks."""
+        return self.assessment if self.override is None else Assessment(self.override.state)
 
     @property
     def node(self) -> str:
@@ -67,25 +58,35 @@ class Candidate(NamedTuple):
 
 
 def candidate(
-    member: Member,
-    healths: Mapping[TargetKey, Health],
-    overrides: Overrides,
-    conditions: Conditions,
+    host: Host, member: Member, assessments: Assessments, overrides: Overrides
 ) -> Candidate:
-    """Classify one member, regardless of the others; a target not in `healths` is unknown.
+    """Classify a member of a host or of its fallback, regardless of the other members.
 
     The override of a role takes precedence over that of its node.
     """
-    key = member.target.key
-    checked, condition = healths.get(key, Health.UNKNOWN), conditions.get(key, ORDINARY)
+    assessment = assessments.get(member.target.key, UNASSESSED)
+    if assessment.invalid_for and _is_unfit(host, member, assessment):
+        assessment = Assessment(Verdict.DOWN, frozenset({Failure.CERTIFICATE}))
     override = overrides.get((member.node, member.role)) or overrides.get((member.node, None))
     if override is not None:
         standing = Eligibility.HEALTHY if override.state is Verdict.UP else Eligibility.DRAINED
-    elif checked is Health.DOWN and condition.is_draining:
-        standing = Eligibility.DRAINED
+    elif assessment.verdict is Verdict.DOWN:
+        standing = Eligibility.DRAINED if assessment.is_draining else Eligibility.FAILED
+    elif assessment.is_pending:
+        standing = Eligibility.PENDING
     else:
-        standing = _STANDINGS[checked]
-    return Candidate(member, standing, checked, override, condition)
+        is_up = assessment.verdict is Verdict.UP
+        standing = Eligibility.HEALTHY if is_up else Eligibility.UNVERIFIED
+    return Candidate(member, standing, assessment, override)
+
+
+def _is_unfit(host: Host, member: Member, assessment: Assessment) -> bool:
+    """Return whether an address fails for this host only, because of its certificate."""
+    settings = member.target.settings
+    # A reload that turns certificate validation off applies before the next check.
+    is_required = settings.verify or (bool(host.tlsa) and settings.dane is Dane.REQUIRE)
+    name = to_text(host.name).removesuffix(".")
+    return is_required and assessment.verdict is not Verdict.DOWN and name in assessment.invalid_for
 
 
 def nodes_amid_load(candidates: Iterable[Candidate]) -> set[str]:
@@ -97,7 +98,7 @@ def nodes_amid_load(candidates: Iterable[Candidate]) -> set[str]:
     for each in candidates:
         if each.is_working or _is_full(each):
             responding.add(each.node)
-            if each.condition.was_busy:
+            if each.assessment.was_busy:
                 busy.add(each.node)
     return {node for node in responding if 2 * (len(busy) - (node in busy)) > len(responding) - 1}
 
@@ -113,9 +114,7 @@ def keep_full(candidates: Sequence[Candidate], amid_load: set[str]) -> list[Cand
 
 
 def _is_full(one: Candidate) -> bool:
-    return (
-        one.standing is Eligibility.FAILED and one.checked is Health.DOWN and one.condition.is_full
-    )
+    return one.standing is Eligibility.FAILED and one.assessment.is_full
 
 
 def nodes_to_hold_out(candidates: Sequence[Candidate], amid_load: set[str]) -> set[str]:
@@ -128,13 +127,13 @@ def nodes_to_hold_out(candidates: Sequence[Candidate], amid_load: set[str]) -> s
     Overloaded nodes are exempt. Under load the host needs every node that works at times, and 421
     replies from two nodes indicate load rather than a fault.
     """
-    busy = {each.node for each in candidates if each.condition.was_busy}
+    busy = {each.node for each in candidates if each.assessment.was_busy}
     needed = amid_load | (busy if len(busy) > 1 else set())
     nodes = {each.node for each in candidates if each.standing is not Eligibility.DRAINED}
     flapping = dict.fromkeys(
         each.node
         for each in candidates
-        if each.condition.is_damped
+        if each.assessment.is_damped
         and each.override is None
         and each.node in nodes
         and each.node not in needed

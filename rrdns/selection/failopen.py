@@ -1,10 +1,20 @@
 """Failing open: which failing addresses a host returns when too few are healthy."""
 
 from collections.abc import Collection, Sequence
+from typing import Final
 
-from rrdns.model.conditions import Response
-from rrdns.model.targets import Health
+from rrdns.model.assessment import Failure
+from rrdns.model.targets import Verdict
 from rrdns.selection.candidates import Candidate
+
+# A node that still replies may only be overloaded.
+_SILENT: Final = 3
+_RANKS: Final = {
+    Failure.REJECTS: 2,
+    Failure.KEEPS: 2,
+    Failure.STALLS: _SILENT,
+    Failure.UNREACHABLE: _SILENT,
+}
 
 
 def most_promising(
@@ -16,7 +26,7 @@ def most_promising(
     having a weight above 0, and last by tier. All that share the best rank are returned.
     """
 
-    def rank(one: Candidate) -> tuple[Response, bool, bool, int]:
+    def rank(one: Candidate) -> tuple[int, bool, bool, int]:
         member = one.member
         is_spare = uses_weights and not member.weight
         return _response(one), one.node in dead, is_spare, member.tier
@@ -31,12 +41,13 @@ def dead_nodes(other_family: Sequence[Candidate]) -> set[str]:
     If all health checks of one family are blocked, those of the other still show the dead nodes.
     """
     working = {each.node for each in other_family if each.is_working}
-    failing = {each.node for each in other_family if each.checked is Health.DOWN}
+    failing = {each.node for each in other_family if each.assessment.label == Verdict.DOWN}
     return failing - working if working else set()
 
 
-def _response(one: Candidate) -> Response:
-    if one.checked is Health.DOWN:
-        return one.condition.response
-    # An UNFIT address has an invalid certificate, so only senders that verify it defer mail.
-    return Response.DEFERS if one.checked is Health.UNFIT else Response.ACCEPTS
+def _response(one: Candidate) -> int:
+    assessment = one.assessment
+    if assessment.verdict is not Verdict.DOWN:
+        return 0
+    ranks = (_RANKS.get(failure, 1) for failure in assessment.failures)
+    return max(ranks, default=0 if assessment.is_draining else _SILENT)

@@ -6,10 +6,10 @@ Pure functions from a host and the states of its targets to selections.
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import NamedTuple
 
-from rrdns.model.conditions import NO_CONDITIONS, ORDINARY, Conditions
+from rrdns.model.assessment import Assessments
 from rrdns.model.hosts import Choice, Host, MinHealthy, Policy, Selection
 from rrdns.model.names import to_text
-from rrdns.model.targets import Family, Health, TargetKey
+from rrdns.model.targets import Family
 from rrdns.selection.candidates import (
     NO_OVERRIDES,
     Candidate,
@@ -27,11 +27,11 @@ __all__ = ["NO_OVERRIDES", "Overrides", "select"]
 _FAMILIES = tuple(Family)
 _USABLE = (Eligibility.HEALTHY, Eligibility.UNVERIFIED, Eligibility.FULL)
 _HEALTH_TEXT = {
-    Health.UP: "healthy",
-    Health.UNKNOWN: "unknown, counts as healthy",
-    Health.PENDING: "new, not checked yet",
-    Health.DOWN: "down",
-    Health.UNFIT: "its certificate is not valid for this host",
+    "up": "healthy",
+    "unknown": "unknown, counts as healthy",
+    "pending": "new, not checked yet",
+    "down": "down",
+    "unfit": "its certificate is not valid for this host",
 }
 
 
@@ -66,18 +66,16 @@ class _Answer(NamedTuple):
 
 def select(
     host: Host,
-    healths: Mapping[TargetKey, Health],
+    assessments: Assessments,
     overrides: Overrides = NO_OVERRIDES,
     fallback: Host | None = None,
-    conditions: Conditions = NO_CONDITIONS,
     *,
     has_alternative: bool = False,
 ) -> Mapping[Family, Selection]:
     """Return a host's selection for both address families.
 
-    A target that is missing from `healths` counts as unknown. `fallback` is the host that
-    `host.fallback` names. `has_alternative` means that another host has a healthy address, which
-    senders must be able to reach.
+    `fallback` is the host that `host.fallback` names. `has_alternative` means that another host has
+    a healthy address, which senders must be able to reach.
 
     The required number of healthy addresses is `min_healthy`, or the number of addresses if that is
     lower. The first step that applies gives the selection:
@@ -91,12 +89,11 @@ def select(
     A host with IPv4 addresses always returns at least one A record. A host with only IPv6 addresses
     always returns at least one AAAA record.
     """
-    uses_weights = host.policy == Policy.PROPORTIONAL
-    own = _pools(host, healths, overrides, conditions, uses_weights=uses_weights)
+    own = _pools(host, host, assessments, overrides)
     lacking = [family for family in _FAMILIES if own[family].candidates and not own[family].enough]
     spare = _NO_POOLS
     if fallback is not None and lacking:
-        pools = _pools(fallback, healths, overrides, conditions, uses_weights=uses_weights)
+        pools = _pools(host, fallback, assessments, overrides)
         spare = {**spare, **{family: pools[family] for family in lacking}}
     ipv4, ipv6 = (
         _answer(host, own, spare, family, has_alternative=has_alternative) for family in _FAMILIES
@@ -113,25 +110,20 @@ def select(
 
 
 def _pools(
-    host: Host,
-    healths: Mapping[TargetKey, Health],
-    overrides: Overrides,
-    conditions: Conditions,
-    *,
-    uses_weights: bool,
+    host: Host, owner: Host, assessments: Assessments, overrides: Overrides
 ) -> dict[Family, _Pool]:
+    """Return the pools that `owner`, the host itself or its fallback, offers to `host`."""
     families = {
-        family: [candidate(one, healths, overrides, conditions) for one in host.considered(family)]
+        family: [candidate(host, one, assessments, overrides) for one in owner.considered(family)]
         for family in _FAMILIES
     }
     everyone = [each for candidates in families.values() for each in candidates]
-    flapping: set[str] = set()
-    if conditions and any(each.condition is not ORDINARY for each in everyone):
-        amid_load = nodes_amid_load(everyone)
-        flapping = nodes_to_hold_out(everyone, amid_load)
-        families = {family: keep_full(each, amid_load) for family, each in families.items()}
+    amid_load = nodes_amid_load(everyone)
+    flapping = nodes_to_hold_out(everyone, amid_load)
+    families = {family: keep_full(each, amid_load) for family, each in families.items()}
+    uses_weights = host.policy == Policy.PROPORTIONAL
     return {
-        family: _pool(candidates, host.min_healthy, flapping, uses_weights=uses_weights)
+        family: _pool(candidates, owner.min_healthy, flapping, uses_weights=uses_weights)
         for family, candidates in families.items()
     }
 
@@ -155,7 +147,7 @@ def _pool(
         usable = [each for each in usable if each.member.weight]
     need = _need(min_healthy, len(considered))
     if flapping:
-        held_out = [each for each in usable if each.node in flapping and each.condition.is_damped]
+        held_out = [each for each in usable if each.node in flapping and each.assessment.is_damped]
         steady = [each for each in usable if each not in held_out]
         enough = _enough(steady, need)
         if any(each.is_working for each in enough):
@@ -216,7 +208,7 @@ def _answer(
 
 
 def _cannot_be_checked(one: Candidate) -> bool:
-    return one.condition.is_unchecked and not one.is_working
+    return one.assessment.is_unchecked and not one.is_working
 
 
 def _is_ipv6_dispensable(ipv4: _Answer, ipv6: _Answer, *, has_alternative: bool) -> bool:
@@ -274,7 +266,9 @@ def _choices(pool: _Pool, chosen: Collection[int], instead: str) -> tuple[Choice
             why += _why_left_out(each, instead, is_usable=id(each) in usable)
         is_full = each.standing is Eligibility.FULL
         choices.append(
-            Choice(each.member, each.health, is_selected, why, each.override, is_full, is_held_out)
+            Choice(
+                each.member, each.effective, is_selected, why, each.override, is_full, is_held_out
+            )
         )
     return tuple(choices)
 
@@ -285,7 +279,7 @@ def _state_text(one: Candidate) -> str:
         return f"{override.state} by an operator's override{reason}"
     if one.standing is Eligibility.DRAINED:
         return "drained by its agent"
-    return "full (421)" if one.standing is Eligibility.FULL else _HEALTH_TEXT[one.checked]
+    return "full (421)" if one.standing is Eligibility.FULL else _HEALTH_TEXT[one.assessment.label]
 
 
 def _why_selected(one: Candidate, *, is_usable: bool) -> str:

@@ -8,15 +8,15 @@ from itertools import chain, islice
 from operator import attrgetter
 from typing import TypeVar
 
-from rrdns.model.conditions import NO_CONDITIONS, Conditions
+from rrdns.model.assessment import Assessments
 from rrdns.model.hosts import Host, Member, Policy, Selection
 from rrdns.model.index import Index, index_of
-from rrdns.model.names import Name, Prefix, to_text
+from rrdns.model.names import Name, Prefix
 from rrdns.model.rrtypes import A
 from rrdns.model.settings import Config
 from rrdns.model.shards import OrderedShards, differing
-from rrdns.model.snapshot import NOTHING_UNFIT, HostAnswer, HostKey, Snapshot, Unfit
-from rrdns.model.targets import Dane, Family, Health, TargetKey
+from rrdns.model.snapshot import HostAnswer, HostKey, Snapshot
+from rrdns.model.targets import Family, TargetKey
 from rrdns.model.zone_map import own_zones
 from rrdns.model.zones import Zone
 from rrdns.selection.candidates import candidate
@@ -29,46 +29,38 @@ K = TypeVar("K")
 
 def make_snapshot(
     config: Config,
-    healths: Mapping[TargetKey, Health],
+    assessments: Assessments,
     made_up_secret: bytes | None = None,
     overrides: Overrides = NO_OVERRIDES,
     *,
     seed: bytes = b"",
     previous: Snapshot | None = None,
     index: Index | None = None,
-    unfit: Unfit = NOTHING_UNFIT,
-    conditions: Conditions = NO_CONDITIONS,
 ) -> Snapshot:
     """Return the snapshot of a configuration.
 
-    - `healths` has the targets' states. A target that is missing from it counts as unknown.
     - `made_up_secret` (16 bytes) signs cookies if the configuration has no secrets.
     - `overrides` is keyed by (node, role). The role None stands for the whole node.
     - `seed` determines the address orders of hosts with the policy `random`.
     - `previous` is an earlier snapshot with the same seed. A host's answers are reused from it if
       the host, its targets and its fallback are unchanged.
     - `index` is the configuration's index, if the caller already has it.
-    - `unfit` maps each target to the hosts for which its certificate is invalid.
     """
     index = index_of(config) if index is None else index
     before = _answers({} if previous is None else previous.answers)
     zones = [] if previous is None else _changed_own(previous, config)
     hosts: Iterable[Host] = index.hosts_by_name.values()
     if previous is None:
-        healthy_hosts = _healthy_hosts(hosts, healths, overrides, unfit)
+        healthy_hosts = _healthy_hosts(hosts, assessments, overrides)
     else:
-        targets = (
-            *differing(previous.healths, healths),
-            *_changed_keys(previous.unfit, unfit),
-            *_changed_keys(previous.conditions, conditions),
-        )
+        targets = differing(previous.assessments, assessments)
         changed = _distinct(_changed_hosts(previous, config, index, targets, zones, overrides))
         if len(previous.healthy_hosts) < 2:
             # The previous snapshot listed all healthy hosts (at most one), so only that host and
             # the changed hosts can be healthy now.
             still_there = filter(None, map(index.hosts_by_name.get, previous.healthy_hosts))
             hosts = sorted(_distinct(chain(still_there, changed)), key=attrgetter("rank"))
-        healthy_hosts = _healthy_hosts(hosts, healths, overrides, unfit)
+        healthy_hosts = _healthy_hosts(hosts, assessments, overrides)
         if healthy_hosts != previous.healthy_hosts and (
             len(healthy_hosts) < 2 or len(previous.healthy_hosts) < 2
         ):
@@ -77,11 +69,8 @@ def make_snapshot(
     new_answers: dict[HostKey, HostAnswer] = {}
     for host in hosts:
         fallback = None if host.fallback is None else index.hosts_by_name[host.fallback]
-        host_healths = _healths_for(host, fallback, healths, unfit)
         has_alternative = bool(healthy_hosts - {host.name})
-        selections = select(
-            host, host_healths, overrides, fallback, conditions, has_alternative=has_alternative
-        )
+        selections = select(host, assessments, overrides, fallback, has_alternative=has_alternative)
         for family, selection in selections.items():
             key = host.name, family.rrtype
             old = before.get(key)
@@ -113,10 +102,8 @@ def make_snapshot(
         # Behind a local forwarder every client looks like loopback. Operators then disable the
         # loopback exemption, which must also hide health states from those clients.
         exposes_states=config.limits.exempts_loopback,
-        healths=healths,
+        assessments=assessments,
         overrides=overrides,
-        unfit=unfit,
-        conditions=conditions,
         healthy_hosts=healthy_hosts,
     )
 
@@ -126,15 +113,13 @@ def _distinct(hosts: Iterable[Host]) -> Collection[Host]:
 
 
 def _healthy_hosts(
-    hosts: Iterable[Host], healths: Mapping[TargetKey, Health], overrides: Overrides, unfit: Unfit
+    hosts: Iterable[Host], assessments: Assessments, overrides: Overrides
 ) -> frozenset[Name]:
     """Return the first two hosts that have a healthy address of their own."""
 
     def is_healthy(host: Host) -> bool:
-        states = _healths_for(host, None, healths, unfit)
         return any(
-            candidate(member, states, overrides, NO_CONDITIONS).is_working
-            for member in host.members
+            candidate(host, member, assessments, overrides).is_working for member in host.members
         )
 
     return frozenset(host.name for host in islice(filter(is_healthy, hosts), 2))
@@ -151,28 +136,6 @@ def _degraded_hosts(previous: Snapshot, index: Index) -> Iterator[Host]:
 
 def _answers(answers: Mapping[HostKey, HostAnswer]) -> OrderedShards[HostKey, HostAnswer]:
     return answers if isinstance(answers, OrderedShards) else OrderedShards.of(answers)
-
-
-def _healths_for(
-    host: Host, fallback: Host | None, healths: Mapping[TargetKey, Health], unfit: Unfit
-) -> Mapping[TargetKey, Health]:
-    """Return the health states for one host: UNFIT where a certificate is invalid for its name."""
-    if not unfit:
-        return healths
-    name = to_text(host.name).removesuffix(".")
-    own = {
-        member.target.key: Health.UNFIT
-        for member in (*host.members, *(fallback.members if fallback else ()))
-        if name in unfit.get(member.target.key, ())
-        # Also check that certificate validation is still required, so that a reload that turns it
-        # off applies immediately.
-        and (
-            (settings := member.target.settings).verify
-            or (host.tlsa and settings.dane is Dane.REQUIRE)
-        )
-        and healths.get(member.target.key) is not Health.DOWN
-    }
-    return {**healths, **own} if own else healths
 
 
 def _misses(config: Config, index: Index) -> frozenset[Name]:

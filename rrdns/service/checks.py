@@ -3,13 +3,14 @@
 import asyncio
 import contextlib
 import time
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable
 
-from rrdns.health.state import TargetState
 from rrdns.model.settings import Config
-from rrdns.model.targets import TargetKey
-from rrdns.prober.checks import Checks
+from rrdns.model.targets import TargetKey, Verdict
 from rrdns.prober.spawn import CheckerProcess
+from rrdns.prober.supervisor import States, Supervisor
+from rrdns.selection.overrides import override_of
+from rrdns.selection.select import NO_OVERRIDES, Overrides
 from rrdns.service.component import Component
 from rrdns.service.publisher import Publisher
 from rrdns.store.saver import Saver
@@ -28,6 +29,7 @@ class NodeChecks(Component):
     - `stopping` is an event that ends the first round of health checks early.
     - `concurrency` limits the number of simultaneous health checks.
     - `spawn` starts the checker process.
+    - `on_states` is called with each batch of new states, before they are published.
     """
 
     def __init__(
@@ -36,21 +38,23 @@ class NodeChecks(Component):
         open_file: Callable[[], VerdictFile | None],
         stopping: asyncio.Event,
         spawn: Callable[[], CheckerProcess],
+        on_states: Callable[[States], None] = lambda _: None,
     ) -> None:
-        self.checks = Checks(spawn, on_change=self._on_verdict)
+        self.checks = Supervisor(spawn, self._on_verdict, on_states, publisher.stand_in)
         self.concurrency = publisher.config.probe_concurrency
-        self.checks.on_late = publisher.stand_in
+        self._overrides = NO_OVERRIDES
         self._publisher = publisher
         self._open_file = open_file
         self._stopping = stopping
-        self._saver: Saver[Mapping[TargetKey, TargetState]] | None = None
+        self._saver: Saver[States] | None = None
 
     async def start(self, stack: contextlib.AsyncExitStack) -> None:
         """Check all targets once; return when that is done, or after 5 seconds."""
-        self._watch(added_by_reload=False)
+        self._watch(is_reload=False)
         file = self._open_file()
         if file is not None:
             self._keep_verdicts(file, stack)
+        self.follow(self._overrides)
         stack.push_async_callback(self.checks.close)
         await self.checks.start()
         # A stop request must not wait for the slowest node's timeout.
@@ -64,7 +68,20 @@ class NodeChecks(Component):
 
     def adopt(self, config: Config) -> None:  # noqa: ARG002 - the index of it has the targets
         """Switch the health checks to the targets of a new configuration."""
-        self._watch(added_by_reload=True)
+        self._watch(is_reload=True)
+        if self._overrides:
+            self.follow(self._overrides)
+
+    def follow(self, overrides: Overrides) -> None:
+        """Tell the checks which targets operators have drained or forced up."""
+        self._overrides = overrides
+        forced: dict[TargetKey, Verdict] = {}
+        for host in self._publisher.index.hosts_by_name.values() if overrides else ():
+            for member in host.members:
+                held = override_of(overrides, member.node, member.role)
+                if held is not None and forced.get(member.target.key) is not Verdict.DOWN:
+                    forced[member.target.key] = held[1].state
+        self.checks.set_overrides(forced)
 
     def troubles(self) -> Iterable[str]:
         """Yield the errors that prevent health checks from running; down nodes are not listed."""
@@ -73,12 +90,12 @@ class NodeChecks(Component):
             since = time.time() - (time.monotonic() - blind.since)
             yield f"no node can be checked {since_text(since, time.time())}: {blind.why}"
 
-    def _watch(self, *, added_by_reload: bool) -> None:
+    def _watch(self, *, is_reload: bool) -> None:
         index = self._publisher.index
         self.checks.watch(
             index.targets,
             index.used_by,
-            added_by_reload=added_by_reload,
+            is_reload=is_reload,
             concurrency=self.concurrency,
             user=self._publisher.config.server.user,
         )

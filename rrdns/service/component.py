@@ -4,7 +4,10 @@ from collections.abc import Callable, Iterable, Mapping
 from contextlib import AsyncExitStack
 from typing import TYPE_CHECKING, Any, Protocol
 
+from rrdns.health.state import TargetState
+from rrdns.model.assessment import Assessments
 from rrdns.model.settings import Config
+from rrdns.model.targets import TargetKey
 from rrdns.web.feature_status import FeatureStatus
 
 if TYPE_CHECKING:
@@ -46,6 +49,14 @@ class Component(Protocol):
     def status(self) -> FeatureStatus | Mapping[str, Any]:
         """Return what the feature adds to the status JSON, the status page and the metrics."""
         return FeatureStatus()
+
+    def observe(self, states: Mapping[TargetKey, TargetState]) -> None:  # noqa: ARG002
+        """Take note of new health check results, before they are published."""
+        return
+
+    def decide(self, assessments: Assessments) -> Assessments:
+        """Return the assessments that count, given this server's own. Called in any thread."""
+        return assessments
 
     def concerns(self) -> Iterable["Concern"]:
         """Return warnings for `rrdns status` and the status page; `/healthz` ignores them."""

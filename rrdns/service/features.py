@@ -14,7 +14,6 @@ from rrdns.process.threads import run_in_thread
 from rrdns.service.answers import Answers
 from rrdns.service.checks import NodeChecks
 from rrdns.service.component import Component
-from rrdns.service.conditions import TargetConditions
 from rrdns.service.domains import Domains
 from rrdns.service.lists import DomainLists
 from rrdns.service.overrides import OperatorOverrides
@@ -43,7 +42,6 @@ class Context:
     reloads: Reloads
     overrides: OperatorOverrides
     checking: NodeChecks
-    conditions: TargetConditions
     answers: Answers
     features: "RunningFeatures"
     view: Callable[[], View]

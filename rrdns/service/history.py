@@ -4,7 +4,6 @@ import time
 from collections.abc import Callable, Mapping
 from contextlib import AsyncExitStack
 
-from rrdns.health.combined import failure
 from rrdns.health.history import History
 from rrdns.health.history_recorder import HistoryRecorder
 from rrdns.health.state import TargetState
@@ -78,13 +77,12 @@ def failure_text(state: TargetState | None) -> str:
     """Return why a target is down, given the state of this server's own health checks."""
     if state is None or state.verdict is not Verdict.DOWN:
         return "down according to other servers of the cluster"
-    cause = failure(state)
-    if cause is None or cause.result is None or not cause.result.reason.is_failure:
-        return "down before the restart or reload, and not yet recovered"
-    result = cause.result
+    kind, check = next(iter(state.failed.items()))
+    if (result := check.failure) is None:
+        return "down before the restart, and not yet recovered"
     return result_text(
         {
-            "check": str(cause.check),
+            "check": str(kind),
             "result": str(result.reason),
             "phase": result.phase,
             "code": result.code,

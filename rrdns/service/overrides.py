@@ -64,10 +64,17 @@ class OperatorOverrides(Component):
     """Owns all overrides of the server.
 
     `current` has the active overrides; the mapping is replaced, never mutated. `open_file` returns
-    the file to save them in, or None to save nothing.
+    the file to save them in, or None to save nothing. `on_change` gets new overrides before they
+    are published.
     """
 
-    def __init__(self, publisher: Publisher, open_file: Callable[[], OverrideFile | None]) -> None:
+    def __init__(
+        self,
+        publisher: Publisher,
+        open_file: Callable[[], OverrideFile | None],
+        on_change: Callable[[Overrides], None] = lambda _: None,
+    ) -> None:
+        self._on_change = on_change
         self.share: Share | None = None
         self.current: Overrides = {}
         self._publisher = publisher
@@ -110,6 +117,7 @@ class OperatorOverrides(Component):
             _log_override("restored" if place in held else "expired", place, override)
         self._set_deadlines(self.current)
         self._arm()
+        self._on_change(self.current)
         self.adopt(self._publisher.config)
 
     @property
@@ -223,6 +231,7 @@ class OperatorOverrides(Component):
         }
         self._set_deadlines({place: now for place, now in new.items() if now is not None})
         self._arm()
+        self._on_change(after)
         self._publisher.note_change()
 
     def _set_deadlines(self, overrides: Overrides) -> None:

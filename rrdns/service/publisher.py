@@ -10,17 +10,16 @@ import logging
 import os
 import threading
 import time
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable
 from dataclasses import dataclass, replace
 from functools import partial
 from typing import Protocol, TypeVar
 
 from rrdns.dns.cookie import SECRET_BYTES
-from rrdns.model.conditions import NO_CONDITIONS, Conditions
+from rrdns.model.assessment import Assessments
 from rrdns.model.index import Index, index_of
 from rrdns.model.settings import Config
-from rrdns.model.snapshot import NOTHING_UNFIT, Snapshot, Unfit
-from rrdns.model.targets import Health, TargetKey
+from rrdns.model.snapshot import Snapshot
 from rrdns.process.memory import GcFreezer
 from rrdns.process.threads import in_background
 from rrdns.selection.select import NO_OVERRIDES, Overrides
@@ -55,7 +54,7 @@ class Outlet(Protocol):
 class Inputs:
     """The callbacks through which the publisher gets the state that determines answers.
 
-    - `healths`, `conditions`, `unfit` and `overrides` are called for every snapshot.
+    - `assessments` and `overrides` are called for every snapshot.
     - `settle` assigns serials to a new configuration. It runs in a thread.
     - `number` assigns serials to each snapshot before it is served.
     - `sign` signs a new configuration in a thread. It may raise to refuse the configuration.
@@ -64,9 +63,7 @@ class Inputs:
     The last argument of `settle` and of `number` is the snapshot that is currently served.
     """
 
-    healths: Callable[[], Mapping[TargetKey, Health]] = dict
-    conditions: Callable[[], Conditions] = lambda: NO_CONDITIONS
-    unfit: Callable[[], Unfit] = lambda: NOTHING_UNFIT
+    assessments: Callable[[], Assessments] = dict
     overrides: Callable[[], Overrides] = lambda: NO_OVERRIDES
     settle: Callable[[Config, Snapshot], Config] = lambda config, _: config
     number: Callable[[Snapshot, Snapshot], Snapshot] = lambda snapshot, _: snapshot
@@ -208,12 +205,10 @@ class Publisher:
         index = index_of(config, self.index)
         snapshot = self._snapshot(
             config,
-            self._inputs.healths(),
+            self._inputs.assessments(),
             overrides=self._inputs.overrides(),
             previous=before.snapshot,
             index=index,
-            unfit=self._inputs.unfit(),
-            conditions=self._inputs.conditions(),
         )
         if is_quick:
             return config, index, compile_table(self._inputs.signed(snapshot), 0, before)
@@ -226,39 +221,31 @@ class Publisher:
     def _present(self, like: Snapshot | None) -> Snapshot:
         """Build a snapshot from the active configuration and the inputs, reusing `like`."""
         last = self.table.snapshot
-        healths = self._read_input("the checks", self._inputs.healths, lambda: last.healths)
+        assessments = self._read_input(
+            "the checks", self._inputs.assessments, lambda: last.assessments
+        )
         overrides = self._read_input(
             "the overrides", self._inputs.overrides, lambda: last.overrides
         )
-        unfit = self._read_input("the certificates", self._inputs.unfit, lambda: last.unfit)
-        conditions = self._read_input(
-            "flap damping", self._inputs.conditions, lambda: last.conditions
-        )
         snapshot = self._snapshot(
-            self.config,
-            healths,
-            overrides=overrides,
-            previous=like,
-            index=self.index,
-            unfit=unfit,
-            conditions=conditions,
+            self.config, assessments, overrides=overrides, previous=like, index=self.index
         )
-        known = last if like is None else like
+        reused = last if like is None else like
         return self._read_input(
             "the signatures",
             lambda: self._inputs.signed(snapshot),
             lambda: replace(
                 snapshot,
-                signed=known.signed,
-                withheld=known.withheld,
-                presignatures=known.presignatures,
+                signed=reused.signed,
+                withheld=reused.withheld,
+                presignatures=reused.presignatures,
             ),
         )
 
     def _read_input(self, part: str, question: Callable[[], T], last: Callable[[], T]) -> T:
         """Return `question()`; if it raises, mark the input as failing and return `last()`."""
         try:
-            found = question()
+            value = question()
         except Exception:
             if part not in self._failing:
                 _log.exception("event=publish_impaired: DNS responses do not reflect %s", part)
@@ -267,7 +254,7 @@ class Publisher:
         if part in self._failing:
             self._failing.discard(part)
             _log.info("event=publish_unimpaired: DNS responses reflect %s again", part)
-        return found
+        return value
 
     def _publish(self, like: Table) -> None:
         """Build and publish a table for the current state, reusing unchanged entries of `like`.

@@ -20,10 +20,12 @@ from typing import TYPE_CHECKING, Any
 from rrdns.config.files.loader import LoadResult
 from rrdns.features import acme, alerts, audit, cluster, dnssec, peers
 from rrdns.features.peers.model import PeerStatus
+from rrdns.model.assessment import Assessments
 from rrdns.model.endpoints import Endpoint
 from rrdns.model.settings import Config
 from rrdns.model.state_files import StateFileProblem
 from rrdns.prober.spawn import CheckerProcess, spawn_checker
+from rrdns.prober.supervisor import States
 from rrdns.process.descriptors import Capacity
 from rrdns.process.memory import give_back_large_blocks
 from rrdns.process.shutdown import ending_in_time
@@ -35,7 +37,6 @@ from rrdns.service.accepted import AcceptedConfiguration
 from rrdns.service.answers import Answers
 from rrdns.service.checks import NodeChecks
 from rrdns.service.component import Component
-from rrdns.service.conditions import TargetConditions
 from rrdns.service.descriptors import Descriptors
 from rrdns.service.digest import SharedDigest
 from rrdns.service.domains import Domains
@@ -45,7 +46,7 @@ from rrdns.service.history import RecordedHistory
 from rrdns.service.lists import DomainLists
 from rrdns.service.overrides import OperatorOverrides, name_servers
 from rrdns.service.privileges import Privileges
-from rrdns.service.publisher import Publisher
+from rrdns.service.publisher import Inputs, Publisher
 from rrdns.service.reloads import EVERYTHING, Reloads
 from rrdns.service.restart import PendingRestart
 from rrdns.service.serials import ZoneSerials
@@ -124,7 +125,8 @@ class Service:
 
         # Create the core components, which every server has.
         self.features = features = RunningFeatures()
-        self.publisher = publisher = Publisher(config, adopt=self._adopt)
+        inputs = Inputs(self._assessments, lambda: self.operator_overrides.current)
+        self.publisher = publisher = Publisher(config, inputs, self._adopt)
         zone_serials = ZoneSerials(publisher, known_serials)
         self._state_directory = state_directory = StateDirectory(publisher)
         self.domain_lists = DomainLists(loaded, publisher, partial(state_directory.file, ListFiles))
@@ -133,15 +135,12 @@ class Service:
         )
         self._restart = PendingRestart(publisher)
         self.domains = Domains(self.domain_lists, self.reloads, publisher)
-        self.operator_overrides = overrides = OperatorOverrides(
-            publisher, partial(state_directory.file, OverrideFile)
-        )
-        self.checking = NodeChecks(
-            publisher, partial(state_directory.file, VerdictFile), self.stopping, spawn
-        )
+        verdict_file = partial(state_directory.file, VerdictFile)
+        self.checking = NodeChecks(publisher, verdict_file, self.stopping, spawn, self._observe)
         checks = self.checking.checks
-        self.conditions = conditions = TargetConditions(publisher)
-        checks.observe = conditions.observe
+        self.operator_overrides = overrides = OperatorOverrides(
+            publisher, partial(state_directory.file, OverrideFile), self.checking.follow
+        )
         self._history = RecordedHistory(
             publisher, partial(state_directory.file, HistoryFile), lambda: checks.states
         )
@@ -149,14 +148,7 @@ class Service:
         self.pages = Pages(publisher, self, features)
         self.recent_leads = RecentFirstAddresses(self.answers.traffic)
         self.digest = SharedDigest()
-        publisher.set_inputs(
-            healths=checks.healths,
-            unfit=checks.unfit,
-            conditions=lambda: conditions.tracker.conditions,
-            overrides=lambda: overrides.current,
-            settle=zone_serials.settled,
-            number=zone_serials.numbered,
-        )
+        publisher.set_inputs(settle=zone_serials.settled, number=zone_serials.numbered)
 
         # Create the features that this configuration uses. A reload may add more.
         features.begin(
@@ -169,7 +161,6 @@ class Service:
                 reloads=self.reloads,
                 overrides=overrides,
                 checking=self.checking,
-                conditions=conditions,
                 answers=self.answers,
                 features=features,
                 view=self.view,
@@ -190,7 +181,6 @@ class Service:
             self.domain_lists,
             zone_serials,
             overrides,
-            conditions,
             features.early,
             ControlSocket(publisher, self, features),
             self.checking,
@@ -249,6 +239,17 @@ class Service:
                 # still switch to the new configuration.
                 _log.exception("event=adopt_failed part=%s", type(component).__name__)
                 self._unadopted.append(type(component).__name__)
+
+    def _observe(self, states: States) -> None:
+        for feature in self.features.components:
+            feature.observe(states)
+
+    def _assessments(self) -> Assessments:
+        """Return the assessments that count: this server's own, or those that a cluster decides."""
+        assessments: Assessments = self.checking.checks.assessments()
+        for feature in self.features.components:
+            assessments = feature.decide(assessments)
+        return assessments
 
     def _share(self, capacity: Capacity) -> None:
         self.checking.concurrency = capacity.probes
@@ -359,7 +360,7 @@ class Service:
             config=publisher.config,
             snapshot=publisher.table.snapshot,
             states=checks.states.copy(),
-            flaps=self.conditions.tracker.flaps,
+            assessments=self._assessments(),
             generation=publisher.table.generation,
             ready=self.is_answering,
             troubles=self.troubles(),

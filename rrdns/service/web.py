@@ -18,7 +18,7 @@ from rrdns.model.names import to_text
 from rrdns.model.rrtypes import NS
 from rrdns.model.settings import Config
 from rrdns.model.zone_map import own_zones
-from rrdns.prober.hostname import HostName
+from rrdns.prober.helo_name import HeloName
 from rrdns.process.descriptors import Reserve
 from rrdns.process.loop_thread import EventLoopThread
 from rrdns.process.threads import run_in_thread
@@ -163,14 +163,14 @@ class Pages(Component):
         # HTTP has its own event loop, so that it can report a hung main loop.
         self._loop_thread = EventLoopThread("http", lambda _: None)
         self._listening = Listener("http", self._bind, self._serve, self._loop_thread.run)
-        self._host_name: HostName | None = None
+        self._host_name: HeloName | None = None
         self._named: Config | None = None
         self._known: frozenset[str] = frozenset()
 
     async def start(self, stack: AsyncExitStack) -> None:
         """Start the HTTP listener, if `server.http` is set."""
         if self._publisher.config.server.http is not None:
-            self._host_name = HostName()
+            self._host_name = HeloName()
             self._main = asyncio.get_running_loop()
             await self._loop_thread.start()
             stack.push_async_callback(self._loop_thread.stop)

@@ -5,13 +5,9 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
-from rrdns.health.state import (
-    CertificateMatches,
-    CheckState,
-    TargetState,
-    new_state,
-    with_fast_verdict,
-)
+from rrdns.health.check_state import CheckState
+from rrdns.health.state import TargetState
+from rrdns.model.assessment import Assessment
 from rrdns.model.targets import Check, CheckKind, ProbeResult, Reason, Sample, TargetKey, Verdict
 from rrdns.store.json_files import restored, write_json
 
@@ -59,7 +55,7 @@ class VerdictFile:
                 if 0 <= unix_now - float(entry["probed"]) <= EXPIRY_SECONDS
             }
             for entry in document.get("refused_samples", ()):
-                state = states.get(_key(entry)) or new_state(monotonic_now)
+                state = states.get(_key(entry)) or TargetState(monotonic_now)
                 samples = frozenset(map(Sample, entry["samples"]))
                 states[_key(entry)] = replace(state, refused_samples=samples)
             return states
@@ -69,9 +65,9 @@ class VerdictFile:
 
 def _probed_at(state: TargetState) -> float | None:
     """Return the time of the last probe result that counted, or None if there is none."""
-    if state.renewed_at is not None:
-        return state.renewed_at
-    return max((each.last_at or 0.0 for each in state.slow.values() if each.failure), default=None)
+    if state.fast.renewed_at is not None:
+        return state.fast.renewed_at
+    return max((check.last_at or 0.0 for check in state.failed.values()), default=None)
 
 
 def _key_entry(key: TargetKey) -> Entry:
@@ -84,7 +80,7 @@ def _entry(key: TargetKey, state: TargetState, probed_at: float, offset: float) 
         "state": str(state.verdict),
         "since": state.since + offset,
         "probed": probed_at + offset,
-        "unfit": sorted(state.unfit),
+        "unfit": sorted(state.assessment.invalid_for),
     }
     failed = {
         str(kind): {
@@ -93,10 +89,11 @@ def _entry(key: TargetKey, state: TargetState, probed_at: float, offset: float) 
             "code": result.code,
             "text": result.text,
         }
-        for kind, check in state.slow.items()
+        for kind, check in state.checks.items()
         if (result := check.failure)
     }
-    return {**entry, "fast": str(state.fast_verdict), "failed": failed} if failed else entry
+    fast = Verdict.UP if key.check is Check.NONE else state.fast.verdict
+    return {**entry, "fast": str(fast), "failed": failed} if failed else entry
 
 
 def _key(entry: Entry) -> TargetKey:
@@ -106,19 +103,22 @@ def _key(entry: Entry) -> TargetKey:
 def _state(entry: Entry, monotonic_now: float, unix_now: float) -> TargetState:
     offset = unix_now - monotonic_now
     probed_at = float(entry["probed"]) - offset
-    is_probed = entry["check"] != Check.NONE
-    state = replace(
-        new_state(min(float(entry["since"]), unix_now) - offset),
-        verdict=Verdict(entry["state"]),
-        last_at=probed_at if is_probed else None,
-        renewed_at=monotonic_now if is_probed else None,
-        fits={str(host): CertificateMatches(is_out=True) for host in entry.get("unfit", ())},
-        slow={
-            CheckKind(kind): CheckState(Verdict.DOWN, failure=_result(result), last_at=probed_at)
-            for kind, result in entry.get("failed", {}).items()
-        },
+    checks = {
+        CheckKind(kind): CheckState(Verdict.DOWN, failure=_result(result), last_at=probed_at)
+        for kind, result in entry.get("failed", {}).items()
+    }
+    checks[CheckKind.FAST] = replace(
+        checks.get(CheckKind.FAST, CheckState()),
+        verdict=Verdict(entry.get("fast", entry["state"])),
+        last_at=probed_at,
+        renewed_at=monotonic_now,
     )
-    return with_fast_verdict(state, Verdict(entry.get("fast", entry["state"])), monotonic_now)
+    return TargetState(
+        since=min(float(entry["since"]), unix_now) - offset,
+        assessment=Assessment(Verdict(entry["state"])),
+        checks=checks,
+        certificates={str(host): CheckState(Verdict.DOWN) for host in entry.get("unfit", ())},
+    )
 
 
 def _result(entry: Entry) -> ProbeResult:

@@ -10,9 +10,9 @@ MAX_NAMES = 5
 
 def _sessions(scrape: Scrape) -> Iterator[tuple[tuple[str, ...], TlsSession]]:
     for use in scrape.uses:
-        state = scrape.view.states.get(use.target.key)
-        if state is not None and state.last is not None and state.last.tls is not None:
-            yield use.labels, state.last.tls
+        last = scrape.view.state(use.target).fast.last
+        if last is not None and last.tls is not None:
+            yield use.labels, last.tls
 
 
 def _expiries(scrape: Scrape) -> Rows:

@@ -3,34 +3,34 @@
 from collections.abc import Iterator
 from typing import Any
 
-from rrdns.health.combined import cautions, failure, failures, tested
-from rrdns.health.state import TargetState, new_state
-from rrdns.model.targets import Check, CheckKind, ProbeResult, Target, TlsSession, Verdict
+from rrdns.health.state import TargetState, tested
+from rrdns.model.targets import CheckKind, ProbeResult, Target, TlsSession, Verdict
 from rrdns.web.metric_family import TARGET, Family, Rows, Scrape
 from rrdns.web.view import TargetUse, View
 
 
 def check_entries(view: View, target: Target) -> dict[str, Any]:
     """Return the keys of a node's status entry that describe its checks."""
-    state = view.states.get(target.key) or new_state(view.monotonic_now)
-    last = _result(view, CheckKind.FAST, state.last, state.last_at)
-    checks = {}
-    if target.settings.check is not Check.NONE:
-        checks[str(CheckKind.FAST)] = {"state": str(state.fast_verdict), "last": last}
-    for kind, check in state.slow.items():
-        result = _result(view, kind, check.last, check.last_at)
-        checks[str(kind)] = {"state": str(check.verdict), "last": result}
-    if (cause := failure(state)) and cause.check is not CheckKind.FAST:
-        last = _result(view, cause.check, cause.result, state.slow[cause.check].last_at)
+    state = view.state(target)
+    checks = {
+        str(kind): {
+            "state": str(each.verdict),
+            "last": _result(view, kind, each.last, each.last_at),
+        }
+        for kind, each in state.checks.items()
+    }
+    # The result that explains the state: the failure of the first failed check.
+    kind, check = next(iter(state.failed.items()), (CheckKind.FAST, state.fast))
+    last = check.last if kind is CheckKind.FAST else check.failure
     return {
-        "last": last,
+        "last": _result(view, kind, last, check.last_at),
         "checks": checks,
-        "failed": [str(each.check) for each in failures(state)],
+        "failed": list(map(str, state.failed)),
         "tested": tested(state, target.settings),
         "refused_samples": sorted(map(str, state.refused_samples)),
         "warnings": [
             {"check": str(kind), "warning": str(caution), "text": text}
-            for kind, caution, text in cautions(state)
+            for kind, (caution, text) in state.warnings
         ],
     }
 
@@ -71,24 +71,22 @@ def _states(scrape: Scrape) -> Iterator[tuple[TargetUse, TargetState]]:
 
 def _check_success(scrape: Scrape) -> Rows:
     for use, state in _states(scrape):
-        for kind, check in state.slow.items():
-            if check.verdict is not Verdict.UNKNOWN:
+        for kind, check in state.checks.items():
+            if kind is not CheckKind.FAST and check.verdict is not Verdict.UNKNOWN:
                 yield (*use.labels, str(kind)), check.verdict is Verdict.UP
 
 
 def _check_failed(scrape: Scrape) -> Rows:
     for use, state in _states(scrape):
-        if state.verdict is Verdict.DOWN:
-            for kind, result in failures(state):
-                # A down address may have no failure as its last result: its regular (fast) check
-                # may have passed once without recovering yet, or may not have run since a restart.
-                reason = result.reason if result and result.reason.is_failure else "unknown"
-                yield (*use.labels, str(kind), str(reason)), 1
+        for kind, check in state.failed.items():
+            # Earlier releases did not save the reason for a restart.
+            reason = check.failure.reason if check.failure else "unknown"
+            yield (*use.labels, str(kind), str(reason)), 1
 
 
 def _check_warning(scrape: Scrape) -> Rows:
     for use, state in _states(scrape):
-        for kind, caution, _ in cautions(state):
+        for kind, (caution, _) in state.warnings:
             yield (*use.labels, str(kind), str(caution)), 1
 
 

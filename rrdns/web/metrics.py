@@ -15,7 +15,7 @@ from rrdns.features.dnssec import web as dnssec
 from rrdns.features.peers import web as peers
 from rrdns.features.secondaries import web as secondaries
 from rrdns.model.names import to_text
-from rrdns.model.targets import Check, Health, ProbeResult, Reason
+from rrdns.model.targets import Check, ProbeResult, Reason, Verdict
 from rrdns.web.certificate_metrics import CERTIFICATE_FAMILIES
 from rrdns.web.check_results import CHECK_FAMILIES
 from rrdns.web.metric_family import (
@@ -73,8 +73,8 @@ def _node_healthy(scrape: Scrape) -> TargetSampler:
 
     def samples(use: TargetUse) -> Samples:
         if found := use.override(view):
-            return (("", found[1].state.value == Health.UP),)
-        return (("", view.effective(use.target) in (Health.UP, Health.UNKNOWN)),)
+            return (("", found[1].state is Verdict.UP),)
+        return (("", view.assessment(use.target).counts_as_healthy),)
 
     return samples
 
@@ -98,7 +98,7 @@ def _node_unchecked(scrape: Scrape) -> TargetSampler:
     view = scrape.view
 
     def samples(use: TargetUse) -> Samples:
-        unknown = view.effective(use.target) in (Health.UNKNOWN, Health.PENDING)
+        unknown = view.assessment(use.target).verdict is Verdict.UNKNOWN
         return (("", unknown and use.override(view) is None),)
 
     return samples
@@ -130,7 +130,7 @@ def _of_last_probe(scrape: Scrape, sampler: Callable[[ProbeResult], Samples]) ->
 
     def samples(use: TargetUse) -> Samples:
         state = states.get(use.target.key)
-        return () if state is None or state.last is None else sampler(state.last)
+        return () if state is None or state.fast.last is None else sampler(state.fast.last)
 
     return samples
 
@@ -174,7 +174,7 @@ def _probe_age(scrape: Scrape) -> TargetSampler:
             return ()
         # Report an age even before the first result, so that an alert notices a check that never
         # finishes.
-        return (("", now - (state.since if state.last_at is None else state.last_at)),)
+        return (("", now - (state.since if state.fast.last_at is None else state.fast.last_at)),)
 
     return samples
 

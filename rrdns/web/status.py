@@ -8,12 +8,11 @@ from rrdns.features.cluster import web as cluster_module
 from rrdns.model.hosts import Host, Selection
 from rrdns.model.names import suffix_offsets, to_text
 from rrdns.model.sources import SourceState
-from rrdns.model.targets import Health, Override, Verdict
+from rrdns.model.targets import Override
 from rrdns.selection.overrides import Place, idle
 from rrdns.web.check_results import check_entries
 from rrdns.web.view import (
     AlertStatus,
-    Cluster,
     TargetUse,
     View,
     exceptions,
@@ -148,14 +147,13 @@ def nodes(view: View) -> Iterator[dict[str, Any]]:
 
 def node_entry(view: View, use: TargetUse) -> dict[str, Any]:
     """Return the status entry of a node's address: its state, health checks and override."""
-    state = view.states.get(use.target.key)
-    verdict = view.verdict(use.target)
-    since = view.unix(state.since) if state is not None else view.started_at
+    state, assessment = view.state(use.target), view.assessment(use.target)
+    verdict, since = assessment.verdict, view.unix(state.since)
     found = use.override(view)
-    probed = {"state": str(verdict), "since": since}
+    probed = {"state": str(state.verdict), "since": since}
     together: dict[str, Any] = {}
     if view.cluster is not None:
-        verdict, since = _decided(view, view.cluster, use, since)
+        since = view.cluster.since.get(use.target.key, since)
         together["votes"] = view.cluster.votes_on(use.target)
     return {
         "node": use.node,
@@ -166,17 +164,10 @@ def node_entry(view: View, use: TargetUse) -> dict[str, Any]:
         "probed": probed,
         "override": None if found is None else override_entry(*found),
         "since": since if found is None else found[1].since,
-        "certificate_invalid_for": sorted(view.snapshot.unfit.get(use.target.key, ())),
+        "certificate_invalid_for": sorted(assessment.invalid_for),
         **check_entries(view, use.target),
         **together,
     }
-
-
-def _decided(view: View, cluster: Cluster, use: TargetUse, since: float) -> tuple[Verdict, float]:
-    """Return the cluster's combined health state of a target, and since when it has applied."""
-    health = view.effective(use.target)
-    verdict = Verdict.UNKNOWN if health is Health.PENDING else Verdict(health.value)
-    return verdict, cluster.since.get(use.target.key, since)
 
 
 def hosts(view: View) -> Iterator[dict[str, Any]]:

@@ -9,15 +9,15 @@ from dataclasses import dataclass, field
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from rrdns.health.damping import Flaps
 from rrdns.health.history import History
-from rrdns.health.state import TargetState, health
+from rrdns.health.state import TargetState
+from rrdns.model.assessment import UNASSESSED, Assessment, Assessments
 from rrdns.model.hosts import Host, Selection
 from rrdns.model.settings import Config
 from rrdns.model.snapshot import Snapshot
 from rrdns.model.sources import SourceState
 from rrdns.model.state_files import StateFileProblem
-from rrdns.model.targets import Family, Health, Override, Quorum, Reason, Target, TargetKey, Verdict
+from rrdns.model.targets import Family, Override, Quorum, Reason, Target, TargetKey, Verdict
 from rrdns.model.traffic import TrafficCounts
 from rrdns.selection.overrides import Place, override_of
 from rrdns.selection.select import Overrides
@@ -74,8 +74,7 @@ class Cluster(NamedTuple):
     - `alone_since`: when this server fell back to its own health checks, or None.
     - `members`: each member's join time, version and quorum, by name.
     - `votes`: each member's votes, by name.
-    - `healths`: the health state of each target, as decided by the quorum.
-    - `since`: when each of those health states last changed.
+    - `since`: when the verdict that the quorum has decided for each target last changed.
     - `alert_senders`: the members that have a notification channel.
     - `left`: the missing members, with the time when each left.
     - `why`: the current etcd error, if any.
@@ -88,7 +87,6 @@ class Cluster(NamedTuple):
     quorum: Quorum
     members: Mapping[str, tuple[float, str, Quorum]]
     votes: Mapping[str, Mapping[TargetKey, Verdict]]
-    healths: Mapping[TargetKey, Health]
     since: Mapping[TargetKey, float]
     name_taken: bool
     alert_senders: frozenset[str] = frozenset()
@@ -171,6 +169,8 @@ class AlertStatus(NamedTuple):
 class View:
     """The server's state at one moment, built for each request: all that the endpoints show.
 
+    - `states`: the results of this server's own checks.
+    - `assessments`: what counts for the answers, before overrides; in a cluster, by its vote.
     - `troubles`: descriptions of the server's internal faults.
     - `publish_seconds`: how long the last update of the answer table took.
     - `started_at`: the server's start time, in unix seconds.
@@ -188,6 +188,7 @@ class View:
     config: Config
     snapshot: Snapshot
     states: Mapping[TargetKey, TargetState]
+    assessments: Assessments
     generation: int
     ready: bool
     troubles: tuple[str, ...]
@@ -208,7 +209,6 @@ class View:
     name: str = ""
     leads_before: Mapping[tuple[str, str], int] = field(default_factory=dict)
     blind: bool = False
-    flaps: Mapping[TargetKey, Flaps] = field(default_factory=dict)
     told: AlertStatus | None = None
     digest: Callable[[], str] = str
     state_files: tuple[StateFileProblem, ...] = ()
@@ -229,17 +229,14 @@ class View:
         """Return the unix seconds of a time on the scheduler's clock."""
         return self.unix_now - (self.monotonic_now - monotonic)
 
-    def effective(self, target: Target) -> Health:
-        """Return a target's health before overrides: the cluster's decision, or else our own."""
-        if self.cluster is not None:
-            return self.cluster.healths.get(target.key, Health.UNKNOWN)
-        state = self.states.get(target.key)
-        return Health.UNKNOWN if state is None else health(state)
+    def assessment(self, target: Target) -> Assessment:
+        """Return the assessment of a target that counts, before overrides."""
+        return self.assessments.get(target.key, UNASSESSED)
 
-    def verdict(self, target: Target) -> Verdict:
-        """Return a target's health state according to its health checks."""
-        state = self.states.get(target.key)
-        return Verdict.UNKNOWN if state is None else state.verdict
+    def state(self, target: Target) -> TargetState:
+        """Return the state of this server's own checks of a target."""
+        started = self.monotonic_now - (self.unix_now - self.started_at)
+        return self.states.get(target.key) or TargetState(started)
 
 
 class TargetUse(NamedTuple):
@@ -298,9 +295,7 @@ class Exceptions(NamedTuple):
 def exceptions(view: View) -> Exceptions:
     """Return the overloaded addresses kept in rotation, and those held out by flap damping."""
     full, held_out = set(), set()
-    # Skip the search if the snapshot records no special conditions: it is slow in a large
-    # configuration, and would usually find nothing.
-    for _, selection in selections(view) if view.snapshot.conditions else ():
+    for _, selection in selections(view):
         for choice in selection.choices:
             member = choice.member
             if choice.is_full:
@@ -315,14 +310,13 @@ def held_until(view: View, target: Target) -> float | None:
 
     Returns None if this server has no end time, as when only its peers hold the target out.
     """
-    flaps = view.flaps.get(target.key)
-    return None if flaps is None or flaps.held_until is None else view.unix(flaps.held_until)
+    until = view.state(target).flaps.held_until
+    return None if until is None else view.unix(until)
 
 
 def is_flapping(view: View, target: Target) -> bool:
     """Return whether a target fails again and again, with or without flap damping."""
-    flaps, condition = view.flaps.get(target.key), view.snapshot.conditions.get(target.key)
-    return (flaps is not None and flaps.is_flapping) or bool(condition and condition.is_damped)
+    return view.state(target).flaps.is_flapping or view.assessment(target).is_damped
 
 
 def in_rotation(view: View) -> frozenset[TargetUse]:

@@ -52,8 +52,7 @@ async def main():
         blocked.set()
 
     loop.add_signal_handler(signal.SIGUSR1, block)
-    scheduler.set_targets([one for group in groups for one in targets(*group)],
-                          added_by_reload=False)
+    scheduler.set_targets([one for group in groups for one in targets(*group)])
     async with asyncio.timeout(30):
         while any(state.verdict == "unknown" for state in scheduler.states.values()):
             await asyncio.sleep(0.05)
@@ -61,7 +60,7 @@ async def main():
     await blocked.wait()
     stalled_until = loop.time()
     async with asyncio.timeout(30):
-        while min(state.last_at for state in scheduler.states.values()) < stalled_until:
+        while min(state.fast.last_at for state in scheduler.states.values()) < stalled_until:
             await asyncio.sleep(0.05)
     told = {"after": sorted({state.verdict for state in scheduler.states.values()}),
             "void": scheduler.voided, "failures": len(scheduler.failures),

@@ -3,12 +3,12 @@
 from pathlib import Path
 
 from golden.case import DIRECTORY
+from support.worlds.assessments import Assessed
 from support.worlds.signing import presigned, signed
 
 from rrdns.config.files.loader import load
 from rrdns.model.index import targets_of
 from rrdns.model.snapshot import Snapshot
-from rrdns.model.targets import Health
 from rrdns.selection.snapshot import make_snapshot
 
 
@@ -16,5 +16,7 @@ def golden_snapshots(path: Path = DIRECTORY / "golden.yaml") -> list[Snapshot]:
     """Return snapshots with all addresses up or every third one down, unsigned and signed."""
     config = load(path).config
     downs = [[], *(targets_of(config)[first::3] for first in range(3))]
-    found = [make_snapshot(config, {target.key: Health.DOWN for target in down}) for down in downs]
+    found = [
+        make_snapshot(config, {target.key: Assessed.DOWN for target in down}) for down in downs
+    ]
     return [*found, presigned(signed(found[0])), *map(signed, found[1:])]

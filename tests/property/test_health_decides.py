@@ -6,16 +6,18 @@ from math import ceil
 from hypothesis import given, settings
 from hypothesis import strategies as st
 from hypothesis.strategies import DrawFn
+from support.worlds.assessments import Assessed, fast_step, fresh
 from support.worlds.strategies import configs, members, needs, overrides
 
-from rrdns.health.state import health, lapse, lapse_seconds, new_state, step
+from rrdns.health.check_state import valid_seconds
+from rrdns.health.state import expired
+from rrdns.model.assessment import Assessment
 from rrdns.model.hosts import Host, Member, Selection
 from rrdns.model.index import targets_of
 from rrdns.model.names import from_text
 from rrdns.model.settings import Config
 from rrdns.model.targets import (
     Family,
-    Health,
     ProbeResult,
     ProbeSettings,
     Reason,
@@ -45,16 +47,16 @@ def test_flapping_makes_one_transition_for_each_fall_and_rise_at_most(
     history: str, fall: int, rise: int, added_by_reload: bool
 ) -> None:
     config = ProbeSettings(fall=fall, rise=rise)
-    state, now = new_state(0.0, added_by_reload), 0.0
+    state, now = fresh(0.0, added_by_reload), 0.0
     since_transition = {"+": 0, "-": 0}
     for letter in history:
         # "z" in the history is a gap without check results, long enough for any state to expire.
-        now += 2 * lapse_seconds(config) if letter == "z" else 1.0
+        now += 2 * valid_seconds(config) if letter == "z" else 1.0
         before = state
         state = (
-            lapse(state, now, config)
+            expired(state, now, config)
             if letter == "z"
-            else step(state, RESULTS[letter], now, config)
+            else fast_step(state, RESULTS[letter], now, config)
         )
         if letter in since_transition:
             since_transition[letter] += 1
@@ -77,18 +79,18 @@ def test_enough_results_in_a_row_decide_whatever_came_before(
     history: str, fall: int, rise: int
 ) -> None:
     config = ProbeSettings(fall=fall, rise=rise)
-    for last, wanted in (("-" * fall, Health.DOWN), ("+" * rise, Health.UP)):
-        state = new_state(0.0)
+    for last, wanted in (("-" * fall, Assessed.DOWN), ("+" * rise, Assessed.UP)):
+        state = fresh(0.0)
         for now, letter in enumerate(history.replace("z", "") + last):
-            state = step(state, RESULTS[letter], float(now), config)
-        assert health(state) is wanted
+            state = fast_step(state, RESULTS[letter], float(now), config)
+        assert state.verdict is wanted.verdict
 
 
 # --- selecting the addresses to return ------------------------------------------------------------
 
 
 @st.composite
-def worlds(draw: DrawFn) -> tuple[Host, Host | None, dict[TargetKey, Health], Overrides]:
+def worlds(draw: DrawFn) -> tuple[Host, Host | None, dict[TargetKey, Assessment], Overrides]:
     """Draw an MX host, an optional fallback host, health states and operator overrides."""
     fallback = draw(st.one_of(st.none(), st.builds(
         Host, st.just(from_text("mx3.test.")), members(), min_healthy=needs
@@ -100,14 +102,16 @@ def worlds(draw: DrawFn) -> tuple[Host, Host | None, dict[TargetKey, Health], Ov
         fallback=None if fallback is None else fallback.name,
     )
     keys = [one.target.key for one in (*host.members, *(fallback.members if fallback else ()))]
-    found = {key: draw(st.sampled_from(list(Health))) for key in dict.fromkeys(keys)}
+    found = {key: draw(st.sampled_from(Assessed.ALL)) for key in dict.fromkeys(keys)}
     return host, fallback, found, draw(overrides())
 
 
-def _effective(member: Member, found: Mapping[TargetKey, Health], said: Overrides) -> Health:
+def _effective(
+    member: Member, found: Mapping[TargetKey, Assessment], said: Overrides
+) -> Assessment:
     for place in ((member.node, member.role), (member.node, None)):
         if place in said:
-            return Health(said[place].state.value)
+            return Assessment(said[place].state)
     return found[member.target.key]
 
 
@@ -118,13 +122,13 @@ def _addresses(members_of: list[Member]) -> set[str]:
 class Written:
     """A naive reference implementation of the first three selection steps of docs/health.md."""
 
-    def __init__(self, found: Mapping[TargetKey, Health], said: Overrides) -> None:
+    def __init__(self, found: Mapping[TargetKey, Assessment], said: Overrides) -> None:
         self.found, self.said = found, said
 
     def healthy(self, host: Host, family: Family) -> list[Member]:
         all_of_them = host.considered(family)
-        good = (Health.UP, Health.UNKNOWN)
-        pending = (Health.PENDING,)
+        good = (Assessed.UP, Assessed.UNKNOWN)
+        pending = (Assessed.PENDING,)
         for wanted in (good, pending):
             these = [m for m in all_of_them if _effective(m, self.found, self.said) in wanted]
             if these:
@@ -133,8 +137,8 @@ class Written:
 
     def considered(self, host: Host, family: Family) -> list[Member]:
         states = {m: _effective(m, self.found, self.said) for m in host.considered(family)}
-        if {Health.UP, Health.UNKNOWN} & set(states.values()):
-            return [m for m, state in states.items() if state is not Health.PENDING]
+        if {Assessed.UP, Assessed.UNKNOWN} & set(states.values()):
+            return [m for m, state in states.items() if state != Assessed.PENDING]
         return list(states)
 
     def need(self, host: Host, family: Family) -> int:
@@ -161,7 +165,7 @@ class Written:
 @MANY
 @given(worlds())
 def test_a_selection_matches_the_design(
-    world: tuple[Host, Host | None, dict[TargetKey, Health], Overrides],
+    world: tuple[Host, Host | None, dict[TargetKey, Assessment], Overrides],
 ) -> None:
     """The last selection step, failing open, is covered by test_mail_arrives.py."""
     host, fallback, found, said = world
@@ -179,10 +183,10 @@ def test_a_selection_matches_the_design(
 
 
 def _check_promises(selection: Selection, need: int) -> None:
-    up = [one for one in selection.choices if one.health in (Health.UP, Health.UNKNOWN)]
+    up = [one for one in selection.choices if one.assessment in (Assessed.UP, Assessed.UNKNOWN)]
     for choice in (*selection.choices, *selection.stand_ins):
         assert choice.why
-        if choice.selected and choice.health is Health.DOWN:
+        if choice.selected and choice.assessment == Assessed.DOWN:
             # A failed address is returned only when failing open, and never while enough are up.
             assert selection.failopen
             assert len(up) < need
@@ -194,7 +198,7 @@ def _check_promises(selection: Selection, need: int) -> None:
 @MANY
 @given(worlds())
 def test_a_host_answers_in_at_least_one_family(
-    world: tuple[Host, Host | None, dict[TargetKey, Health], Overrides],
+    world: tuple[Host, Host | None, dict[TargetKey, Assessment], Overrides],
 ) -> None:
     host, fallback, found, said = world
     selections = select(host, found, said, fallback)
@@ -207,16 +211,16 @@ def test_a_host_answers_in_at_least_one_family(
 @MANY
 @given(worlds(), st.data())
 def test_better_health_never_removes_an_address(
-    world: tuple[Host, Host | None, dict[TargetKey, Health], Overrides], data: st.DataObject
+    world: tuple[Host, Host | None, dict[TargetKey, Assessment], Overrides], data: st.DataObject
 ) -> None:
     host, fallback, found, said = world
     risen = data.draw(st.sampled_from(host.members))
     before = select(host, found, said, fallback)[risen.target.family]
-    better = {**found, risen.target.key: Health.UP}
+    better = {**found, risen.target.key: Assessed.UP}
     after = select(host, better, said, fallback)[risen.target.family]
     # Skip pending addresses: the first check result ends the grace that let a new address, and
     # other pending ones, be returned.
-    pending = _effective(risen, found, said) is Health.PENDING
+    pending = _effective(risen, found, said) == Assessed.PENDING
     if risen in before.selected and not before.failopen and not pending:
         assert risen in after.selected
 
@@ -227,12 +231,14 @@ def test_better_health_never_removes_an_address(
 def _after(config: Config, events: list[tuple[int, str]], said: Overrides, every: bool) -> Table:
     """Return the answer table after the check results, published after each one or only once."""
     keys = [target.key for target in targets_of(config)]
-    states = {key: new_state(0.0) for key in keys}
+    states = {key: fresh(0.0) for key in keys}
     table = compile_table(make_snapshot(config, {}), 1)
     for count, (number, letter) in enumerate(events, start=1):
-        states[keys[number]] = step(states[keys[number]], RESULTS[letter], 1.0, ProbeSettings())
+        states[keys[number]] = fast_step(
+            states[keys[number]], RESULTS[letter], 1.0, ProbeSettings()
+        )
         if every or count == len(events):
-            found = {key: health(state) for key, state in states.items()}
+            found = {key: state.assessment for key, state in states.items()}
             snapshot = make_snapshot(config, found, overrides=said, previous=table.snapshot)
             table = compile_table(snapshot, 1, table)
     return table

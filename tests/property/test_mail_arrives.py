@@ -8,13 +8,14 @@ from dataclasses import dataclass
 
 from hypothesis import given, settings
 from hypothesis import strategies as st
+from support.worlds.assessments import Assessed
 from support.worlds.tables import configure
 
 from rrdns.dns.lookup import lookup
 from rrdns.model.index import targets_of
 from rrdns.model.names import from_text
 from rrdns.model.rrtypes import AAAA, A
-from rrdns.model.targets import Health, Override, Verdict
+from rrdns.model.targets import Override, Verdict
 from rrdns.selection.snapshot import make_snapshot
 
 MANY = settings(max_examples=100)
@@ -23,7 +24,9 @@ HOST_TTL = 30
 # Postfix's smtp_mx_address_limit, over all MX hosts together.
 ATTEMPTS = 5
 # Health states, weighted towards failures because those are the interesting cases.
-STATES = st.sampled_from([Health.DOWN] * 5 + [Health.UP, Health.UP, Health.UNKNOWN, Health.PENDING])
+STATES = st.sampled_from(
+    [Assessed.DOWN] * 5 + [Assessed.UP, Assessed.UP, Assessed.UNKNOWN, Assessed.PENDING]
+)
 
 
 @dataclass
@@ -47,7 +50,9 @@ class World:
         }
 
     def healthy(self, host):
-        return {one for one in self.addresses(host, drained=False) if self.states[one] is Health.UP}
+        return {
+            one for one in self.addresses(host, drained=False) if self.states[one] == Assessed.UP
+        }
 
 
 @st.composite
@@ -137,7 +142,7 @@ def test_a_sender_reaches_a_healthy_host_at_the_first_attempt(world):
         if is_alone:
             assert wasted < ATTEMPTS
             return
-        failing = {one for one in world.addresses(host) if world.states[one] is Health.DOWN}
+        failing = {one for one in world.addresses(host) if world.states[one] == Assessed.DOWN}
         failing |= world.addresses(host, drained=True)
         worst = [
             max((len(answer & failing) for answer in answers(snapshot, host, rrtype)), default=0)

@@ -9,6 +9,7 @@ from types import SimpleNamespace
 import pytest
 from hypothesis import example, given, settings
 from hypothesis import strategies as st
+from support.worlds.assessments import Assessed
 from support.worlds.signing import USED, signed
 from support.worlds.tables import configure
 
@@ -19,7 +20,6 @@ from rrdns.model.names import Name, from_text
 from rrdns.model.rrtypes import RRSIG, SOA
 from rrdns.model.serials import is_newer
 from rrdns.model.settings import Config
-from rrdns.model.targets import Health
 from rrdns.selection.snapshot import make_snapshot
 from rrdns.service import serials as module
 from rrdns.service.serials import ZoneSerials
@@ -127,7 +127,7 @@ class Server:
     def publish(self, *, is_saved: bool = True) -> None:
         down = self.world.down
         healths = {
-            target.key: Health.DOWN if target.address == down else Health.UP
+            target.key: Assessed.DOWN if target.address == down else Assessed.UP
             for target in targets_of(self.config)
         }
         snapshot = make_snapshot(self.config, healths, previous=self.snapshot)

@@ -29,7 +29,7 @@ from rrdns.features.alerts.model import AlertSettings
 from rrdns.features.alerts.url_files import read_urls, read_webhook_url, without_secrets
 from rrdns.features.domain_sources.fetcher import FetchError
 from rrdns.features.domain_sources.http_headers import read_headers
-from rrdns.prober.hostname import full_host_name
+from rrdns.prober.helo_name import full_host_name
 from rrdns.process.programs import how_ended, why_not_started
 from rrdns.process.threads import run_in_thread
 

@@ -1,9 +1,9 @@
 """Servers that vote on health and share overrides through etcd (`cluster`).
 
 Each server publishes the results of its own health checks as votes, and builds its DNS answers from
-the votes of all members. For that, the component replaces the publisher's inputs `healths` and
-`conditions`. It shares overrides by setting `OperatorOverrides.share`. Without etcd, a server falls
-back on its own health checks.
+the votes of all members. `ClusterMember.decide` stands between the local assessments and selection.
+Overrides are shared through `OperatorOverrides.share`. Without etcd, a server falls back on its own
+health checks.
 """
 
 from typing import TYPE_CHECKING

@@ -6,8 +6,8 @@ These are pure functions; `membership.py` exchanges the votes.
 from collections.abc import Collection, Iterable, Mapping
 from typing import Final
 
-from rrdns.model.conditions import ORDINARY, Conditions
-from rrdns.model.targets import ALL, ANY, Health, Quorum, TargetKey, Verdict
+from rrdns.model.assessment import Assessment, Assessments
+from rrdns.model.targets import ALL, ANY, Quorum, TargetKey, Verdict
 
 Votes = Mapping[TargetKey, Verdict]
 
@@ -33,42 +33,30 @@ def decide(votes: Iterable[Verdict], quorum: Quorum) -> Verdict:
 
 
 def pooled(
-    own: Mapping[TargetKey, Health], ballots: Iterable[Votes], quorum: Quorum
-) -> dict[TargetKey, Health]:
-    """Return the health of each target in `own` as decided by the cluster's quorum.
-
-    `ballots` has the votes of all servers, including this one. A target without votes keeps its
-    local health state.
-    """
-    every = tuple(ballots)
-    states = {}
-    for key, health in own.items():
-        cast = [votes[key] for votes in every if key in votes]
-        states[key] = Health(decide(cast, quorum).value) if cast else health
-    return states
-
-
-def pooled_damping(
-    own: Conditions,
+    own: Assessments,
     votes: Mapping[str, Votes],
     damped: Mapping[str, Collection[TargetKey]],
     quorum: Quorum,
-) -> Conditions:
-    """Return the local target conditions, with flap damping decided by quorum.
+) -> dict[TargetKey, Assessment]:
+    """Return this server's assessments, with the verdicts and flap damping decided by quorum.
 
-    `votes` and `damped` are keyed by server. The quorum prevents one server with a bad link to a
-    node from keeping that node out of DNS.
+    `votes` and `damped` are keyed by server, and include this one. The quorum prevents one server
+    with a bad link to a node from keeping that node out of DNS. A target without votes keeps its
+    local assessment.
     """
-    conditions = dict(own)
-    for key in {key for name in votes for key in damped.get(name, ())}:
-        wishes = (
-            _DOWN if key in damped.get(name, ()) else Verdict.UP
-            for name, cast in votes.items()
-            if key in cast
-        )
+    decided = dict(own)
+    for key, assessment in own.items():
+        voters = [name for name in votes if key in votes[name]]
+        if not voters:
+            continue
+        verdict = decide((votes[name][key] for name in voters), quorum)
+        wishes = (_DOWN if key in damped.get(name, ()) else Verdict.UP for name in voters)
         is_damped = decide(wishes, quorum) is _DOWN
-        conditions[key] = own.get(key, ORDINARY)._replace(is_damped=is_damped)
-    return conditions
+        if (verdict, is_damped) != (assessment.verdict, assessment.is_damped):
+            decided[key] = assessment._replace(
+                verdict=verdict, is_damped=is_damped, is_pending=False, is_unchecked=False
+            )
+    return decided
 
 
 def disagreement(key: TargetKey, ballots: Iterable[Votes]) -> bool:

@@ -14,18 +14,16 @@ from typing import TYPE_CHECKING, Any
 from rrdns import __version__
 from rrdns.features.cluster.model import ClusterSettings
 from rrdns.features.cluster.override_records import Record, implied, record, refreshed
-from rrdns.features.cluster.quorum import pooled, pooled_damping
+from rrdns.features.cluster.quorum import pooled
 from rrdns.features.cluster.store import NOTHING, SavedOverrides, SharedOverridesFile
 from rrdns.health.isolation import RecoveryStage, RecoveryState, recovery_state
 from rrdns.health.state import TargetState
-from rrdns.health.votes import is_doubted, vote
-from rrdns.model.conditions import Conditions
+from rrdns.model.assessment import Assessments
 from rrdns.model.settings import Config
-from rrdns.model.targets import Health, Quorum, TargetKey
+from rrdns.model.targets import Quorum, TargetKey, Verdict
 from rrdns.selection.overrides import Change, Place
 from rrdns.service.checks import NodeChecks
 from rrdns.service.component import Component
-from rrdns.service.conditions import TargetConditions
 from rrdns.service.features import Context
 from rrdns.service.overrides import OperatorOverrides
 from rrdns.service.publisher import Publisher
@@ -48,16 +46,13 @@ _MISSED_SECONDS = 86400.0
 
 
 def create(context: Context) -> "ClusterMember":
-    """Create the cluster component, and make DNS answers depend on the cluster's votes."""
-    member = ClusterMember(
+    """Create the cluster component."""
+    return ClusterMember(
         context.publisher,
         context.checking,
-        context.conditions,
         context.overrides,
         lambda: context.state_directory.file(SharedOverridesFile),
     )
-    context.publisher.set_inputs(healths=member.healths, conditions=member.conditions)
-    return member
 
 
 class ClusterMember(Component):
@@ -67,13 +62,11 @@ class ClusterMember(Component):
         self,
         publisher: Publisher,
         checking: NodeChecks,
-        conditions: TargetConditions,
         operator_overrides: OperatorOverrides,
         open_file: Callable[[], SharedOverridesFile | None],
     ) -> None:
         self._publisher = publisher
         self._checks = checking.checks
-        self._tracker = conditions.tracker
         self._operator_overrides = operator_overrides
         self._open_file = open_file
         self._file: SharedOverridesFile | None = None
@@ -85,12 +78,10 @@ class ClusterMember(Component):
         self._tasks: list[asyncio.Task[None]] = []
         self._doubted: set[TargetKey] = set()
         self._woken: set[TargetKey] = set()
-        self._decided: dict[TargetKey, Health] = {}
+        self._decided: Assessments = {}
         self._since: dict[TargetKey, float] = {}
         self._recovery = RecoveryState(RecoveryStage.ISOLATED, 0.0)
         self._others_quorums: dict[str, Quorum] = {}
-        checking.checks.on_states = self._on_states
-        conditions.on_change = self._cast_damping
 
     async def start(self, stack: contextlib.AsyncExitStack) -> None:
         """Start joining the cluster in the background, without delaying the server's start."""
@@ -142,7 +133,6 @@ class ClusterMember(Component):
         self._shared = membership.overrides
         self._operator_overrides.share = self._share
         self._cast()
-        self._cast_damping()
         # Keep the cancelled tasks of a previous cluster in the list until they have finished.
         self._tasks = [
             *(task for task in self._tasks if not task.done()),
@@ -161,34 +151,20 @@ class ClusterMember(Component):
 
     # --- voting on health states ----------------------------------------------------------------
 
-    def healths(self) -> Mapping[TargetKey, Health]:
-        """Return the cluster's combined health states; without a cluster, this server's own."""
-        own, membership = self._checks.healths(), self._membership
-        if membership is None:
-            return own
-        if membership.alone and self._sees(own):
-            return own
-        return pooled(own, membership.votes.values(), membership.settings.quorum)
+    def decide(self, assessments: Assessments) -> Assessments:
+        """Return the assessments as the cluster decides them; without a cluster, as they are."""
+        membership = self._membership
+        if membership is None or (membership.alone and self._sees(assessments)):
+            return assessments
+        return pooled(assessments, membership.votes, membership.damped, membership.settings.quorum)
 
-    def conditions(self) -> Conditions:
-        """Return each target's condition, with flap damping decided by the cluster's vote."""
-        own, membership = self._tracker.conditions, self._membership
-        if membership is None or membership.alone:
-            return own
-        return pooled_damping(own, membership.votes, membership.damped, membership.settings.quorum)
-
-    def _cast_damping(self) -> None:
-        if self._membership is not None:
-            conditions = self._tracker.conditions
-            self._membership.damp(frozenset(key for key in conditions if conditions[key].is_damped))
-
-    def _on_states(self, states: Mapping[TargetKey, TargetState]) -> None:
+    def observe(self, states: Mapping[TargetKey, TargetState]) -> None:
         """Vote with the new health states, and ask peers to check newly failing targets."""
         membership = self._membership
         if membership is None:
             return
         for key, state in states.items():
-            if not is_doubted(state):
+            if not state.is_doubted:
                 self._doubted.discard(key)
             elif key not in self._doubted:
                 self._doubted.add(key)
@@ -199,7 +175,7 @@ class ClusterMember(Component):
             self._woken.discard(key)
         self._cast()
         if membership.alone:
-            own = self._checks.healths()
+            own = self._checks.assessments()
             before, self._recovery = (
                 self._sees(own),
                 recovery_state(self._recovery, self._checks.states.values()),
@@ -209,34 +185,32 @@ class ClusterMember(Component):
         else:
             self._recovery = RecoveryState(RecoveryStage.ISOLATED, time.monotonic())
 
-    def _sees(self, own: Mapping[TargetKey, Health]) -> bool:
+    def _sees(self, own: Assessments) -> bool:
         """Return whether this server's own health checks are usable while it is cut off.
 
         If they are not, the cluster's last votes stay in effect. `own` may be newer than the stored
         states, if the event loop has not yet processed the latest results.
         """
-        checked = (key for key, state in self._checks.states.items() if state.last is not None)
+        checked = (key for key, state in self._checks.states.items() if state.fast.last)
         return self._recovery.stage is RecoveryStage.NORMAL or all(
-            own[key] is Health.DOWN for key in checked
+            own[key].verdict is Verdict.DOWN for key in checked
         )
 
     def _cast(self) -> None:
         if self._membership is not None:
-            votes = {key: vote(state) for key, state in self._checks.states.items()}
-            self._membership.cast({key: each for key, each in votes.items() if each is not None})
+            own = {key: state.assessment for key, state in self._checks.states.items()}
+            self._membership.cast({key: each.vote for key, each in own.items() if each.vote})
+            self._membership.damp(frozenset(key for key, each in own.items() if each.is_damped))
 
     def on_votes(self) -> None:
-        """Publish new answers if the votes changed the cluster's combined health states."""
+        """Publish new answers if the votes changed the assessments that count."""
         self._compare_quorums()
-        found = dict(self.healths())
-        if found != self._decided:
-            now = time.time()
-            for key, health in found.items():
-                if self._decided.get(key) is not health:
-                    self._since[key] = now
-            self._decided = found
-            self._publisher.note_change()
-        elif self.conditions() != self._publisher.table.snapshot.conditions:
+        before, self._decided = self._decided, self.decide(self._checks.assessments())
+        now = time.time()
+        for key, assessment in self._decided.items():
+            if key not in before or before[key].verdict is not assessment.verdict:
+                self._since[key] = now
+        if self._decided != self._publisher.table.snapshot.assessments:
             self._publisher.note_change()
 
     def _compare_quorums(self) -> None:
@@ -383,7 +357,6 @@ class ClusterMember(Component):
                 for name, member in membership.members.items()
             },
             votes=dict(membership.votes),
-            healths=self.healths(),
             since=self._since,
             name_taken=membership.name_taken,
             alert_senders=frozenset(

@@ -17,7 +17,7 @@ from rrdns.model.errors import RrdnsError
 from rrdns.model.hosts import Host, Member, tlsa_text
 from rrdns.model.names import to_text
 from rrdns.model.targets import Check, ProbeResult
-from rrdns.prober.hostname import full_host_name
+from rrdns.prober.helo_name import full_host_name
 from rrdns.prober.probe import probe
 
 EXIT_MISMATCH = 1

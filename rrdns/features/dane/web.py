@@ -40,7 +40,7 @@ def _compared(view: View, host: Host) -> Iterator[tuple[Member, tuple[bytes, ...
         settings = member.target.settings
         if settings.check is Check.STARTTLS and settings.dane is not Dane.OFF:
             state = view.states.get(member.target.key)
-            last = None if state is None else state.last
+            last = None if state is None else state.fast.last
             yield member, None if last is None else dict(last.tlsa).get(name)
 
 
@@ -121,10 +121,9 @@ def _unused(scrape: Scrape) -> Rows:
 
 
 def _invalid(scrape: Scrape) -> Rows:
-    unfit = scrape.view.snapshot.unfit
-    for use in scrape.uses if unfit else ():
+    for use in scrape.uses:
         if use.target.settings.verify:
-            for host in sorted(unfit.get(use.target.key, ())):
+            for host in sorted(scrape.view.assessment(use.target).invalid_for):
                 yield (*use.labels, f"{host}."), 1
 
 

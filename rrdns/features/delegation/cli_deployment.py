@@ -13,8 +13,8 @@ from rrdns.model.names import ROOT
 from rrdns.model.rrtypes import SOA
 from rrdns.model.settings import Config, Endpoint
 from rrdns.model.targets import Check, Reason, Target
-from rrdns.prober.host_names import probe_hosts
-from rrdns.prober.hostname import full_host_name
+from rrdns.prober.certificate_check import probe_hosts
+from rrdns.prober.helo_name import full_host_name
 from rrdns.web.view import uses
 
 _PROBES_AT_ONCE = 100

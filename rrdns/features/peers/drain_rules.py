@@ -6,7 +6,7 @@ from rrdns.model.hosts import Choice, Member
 from rrdns.model.names import Name, to_text
 from rrdns.model.rrtypes import AAAA, A
 from rrdns.model.snapshot import Snapshot
-from rrdns.model.targets import Health, Verdict
+from rrdns.model.targets import Verdict
 from rrdns.selection.overrides import Place, override_of
 
 
@@ -46,11 +46,11 @@ def _choices(snapshot: Snapshot, host: Name | None, rrtype: int) -> tuple[Choice
 
 
 def _works(choice: Choice) -> bool:
-    return choice.health is Health.UP or choice.is_full
+    return choice.assessment.verdict is Verdict.UP or choice.is_full
 
 
 def _may_work(choice: Choice) -> bool:
-    return _works(choice) or choice.health in (Health.UNKNOWN, Health.PENDING)
+    return _works(choice) or choice.assessment.verdict is Verdict.UNKNOWN
 
 
 def longest_ttl_seconds(snapshot: Snapshot, places: Collection[Place]) -> int:

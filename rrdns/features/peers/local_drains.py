@@ -12,9 +12,8 @@ from rrdns.features.peers import drain_rules
 from rrdns.features.peers.protocol import Message, PeerError
 from rrdns.health.state import TargetState
 from rrdns.model.abridged import abridged
-from rrdns.model.conditions import ORDINARY
 from rrdns.model.hosts import Choice
-from rrdns.model.targets import Check, Health, TargetKey, Verdict
+from rrdns.model.targets import Check, TargetKey, Verdict
 from rrdns.selection.overrides import (
     NoSuchNodeError,
     OverrideRequest,
@@ -158,20 +157,19 @@ class LocalDrains:
 
     def _why_not_back(self, choice: Choice, since: float) -> str | None:
         target = choice.member.target
-        condition = self._publisher.table.snapshot.conditions.get(target.key, ORDINARY)
-        if condition.is_unchecked and choice.override is None:
+        if choice.assessment.is_unchecked:
             # Do not wait for an address that this server cannot check, such as an IPv6 address on a
             # server without IPv6.
             return None
         # A healthy standby (a higher tier, or weight 0) is back although it is not selected.
-        if choice.health is not Health.UP or choice.is_held_out:
+        if choice.assessment.verdict is not Verdict.UP or choice.is_held_out:
             return choice.why
         if target.settings.check is Check.NONE:
             return None
         # The health state lags: a node that was stopped a moment ago still counts as up.
         state = self._states().get(target.key)
-        if state is not None and state.renewed_at is not None and state.renewed_at >= since:
+        if state is not None and (state.fast.renewed_at or 0.0) >= since:
             is_outvoted = self._publisher.config.cluster and state.verdict is Verdict.DOWN
-            if state.successes or is_outvoted:
+            if state.fast.successes or is_outvoted:
                 return None
         return "the node has not passed a health check since the drain ended"

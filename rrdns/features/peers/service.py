@@ -28,7 +28,7 @@ from rrdns.features.peers.store import Opened, PeersFile
 from rrdns.features.peers.tickets import Tickets
 from rrdns.features.peers.watch import OpenDifference, PeerWatch
 from rrdns.features.secondaries import COMPONENT as SECONDARIES
-from rrdns.health.combined import noticing_seconds
+from rrdns.health.check_state import noticing_seconds
 from rrdns.model.endpoints import Endpoint
 from rrdns.model.settings import Config
 from rrdns.selection.overrides import OverrideResult

@@ -5,8 +5,9 @@ import selectors
 from collections.abc import Awaitable, Callable, Iterable
 from dataclasses import dataclass, field, replace
 
-from rrdns.model.targets import Health, ProbeResult, ProbeSettings, Reason, Target, Verdict
+from rrdns.model.targets import ProbeResult, ProbeSettings, Reason, Target, Verdict
 from rrdns.prober.scheduler import Scheduler
+from support.worlds.assessments import fresh
 
 SETTINGS = ProbeSettings()
 ADDRESS = "192.0.2.1"
@@ -114,19 +115,29 @@ class Peers:
         return [at for at, of in self.starts if of == address]
 
 
+def health_labels(scheduler):
+    return {key: state.assessment.label for key, state in scheduler.states.items()}
+
+
 class Stage:
     """A scheduler with simulated peers, and the times at which it reported a change."""
 
     def __init__(self, *targets: Target, reload: bool = False, concurrency: int = 500) -> None:
         self.peers = Peers()
         self.changes: list[float] = []
+        self._verdicts = {}
         self.scheduler = Scheduler(
             concurrency=concurrency,
-            on_change=lambda _key, _state: self.changes.append(now()),
+            on_change=self._note,
             prober=self.peers.probe,
             clock=asyncio.get_running_loop().time,
         )
         self.set(targets or (target(),), reload=reload)
+
+    def _note(self, key, state):
+        if self._verdicts.get(key, Verdict.UNKNOWN) is not state.verdict:
+            self._verdicts[key] = state.verdict
+            self.changes.append(now())
 
     async def __aenter__(self) -> "Stage":
         return self
@@ -136,18 +147,20 @@ class Stage:
         assert self.peers.under_way == 0
 
     def set(self, targets: Iterable[Target], reload: bool = False) -> None:
-        self.scheduler.set_targets(targets, added_by_reload=reload)
+        targets = list(targets)
+        states = {each.key: fresh(now(), reload, each.settings) for each in targets}
+        self.scheduler.set_targets(targets, states)
 
-    def health(self, address: str = ADDRESS) -> Health:
+    def health(self, address: str = ADDRESS) -> str:
         [found] = [
-            value for key, value in self.scheduler.healths().items() if key.address == address
+            value for key, value in health_labels(self.scheduler).items() if key.address == address
         ]
         return found
 
-    async def until(self, health: Health, limit: float = 100.0, address: str = ADDRESS) -> float:
+    async def until(self, health: str, limit: float = 100.0, address: str = ADDRESS) -> float:
         """Wait until a target has this health; return the seconds that took."""
         started = now()
-        while self.health(address) is not health:
+        while self.health(address) != health:
             assert now() < started + limit, f"not {health} after {limit} s"
             await asyncio.sleep(0.01)
         return now() - started
@@ -162,7 +175,7 @@ class Stage:
 
     @property
     def _down(self) -> int:
-        return list(self.scheduler.healths().values()).count(Health.DOWN)
+        return list(health_labels(self.scheduler).values()).count("down")
 
     async def until_down(self, count: int) -> float:
         """Wait until `count` targets are down; return the time."""

@@ -2,24 +2,25 @@
 
 import re
 
-from rrdns.model.conditions import ORDINARY, Condition, Response
+from rrdns.model.assessment import Assessment, Failure
 from rrdns.model.hosts import Host, Member, MinHealthy, Selection
 from rrdns.model.names import from_text
-from rrdns.model.targets import Health, ProbeSettings, Target, TargetKey
+from rrdns.model.targets import ProbeSettings, Target, TargetKey, Verdict
+from support.worlds.assessments import Assessed
 
 ONE = MinHealthy()
-LETTERS = {"u": Health.UP, "d": Health.DOWN, "?": Health.UNKNOWN, "p": Health.PENDING}
+LETTERS = {"u": Assessed.UP, "d": Assessed.DOWN, "?": Assessed.UNKNOWN, "p": Assessed.PENDING}
 
 
 def make_host(
     v4: str, v6: str = "", min_healthy: MinHealthy = ONE
-) -> tuple[Host, dict[TargetKey, Health]]:
+) -> tuple[Host, dict[TargetKey, Assessment]]:
     """Return a host and its health states from words such as ``u d 2u``.
 
     Each word is one address: an optional tier (default 1) and a letter for its state.
     """
     members: list[Member] = []
-    healths: dict[TargetKey, Health] = {}
+    healths: dict[TargetKey, Assessment] = {}
     for form, words in (("192.0.2.{}", v4), ("2001:db8::{}", v6)):
         for number, word in enumerate(words.split(), start=1):
             target = Target(form.format(number), ProbeSettings())
@@ -42,29 +43,30 @@ def percent(value: int) -> MinHealthy:
     return MinHealthy(value, percent=True)
 
 
-_DEFERS = Condition(Response.DEFERS)
+def failing(*failures):
+    return Assessment(Verdict.DOWN, frozenset(failures))
+
+
 # The letters that `situation` accepts in addition to those in LETTERS.
 CONDITIONS = {
-    "t": (Health.DOWN, _DEFERS),  # Speaks SMTP, but defers mail.
-    "r": (Health.DOWN, Condition(Response.REJECTS)),
-    "a": (Health.DOWN, Condition(Response.ACCEPTS, is_draining=True)),  # drained by its agent
-    "x": (Health.UNFIT, ORDINARY),
-    "l": (Health.UNKNOWN, Condition(is_unchecked=True)),  # Not checked because of a local error.
-    "b": (Health.UP, Condition(was_busy=True)),
-    "f": (Health.DOWN, _DEFERS._replace(is_full=True)),
-    "F": (Health.DOWN, _DEFERS._replace(is_full=True, was_busy=True)),
-    "h": (Health.UP, Condition(is_damped=True)),
-    "B": (Health.UP, Condition(is_damped=True, was_busy=True)),
-    "H": (Health.DOWN, Condition(is_damped=True)),
+    "t": failing(Failure.DEFERS),
+    "r": failing(Failure.REJECTS),
+    "a": Assessment(Verdict.DOWN, is_draining=True),  # drained by its agent
+    "x": failing(Failure.CERTIFICATE),
+    "l": Assessment(is_unchecked=True),  # Not checked because of a local error.
+    "b": Assessment(Verdict.UP, was_busy=True),
+    "f": failing(Failure.DEFERS)._replace(is_full=True),
+    "F": failing(Failure.DEFERS)._replace(is_full=True, was_busy=True),
+    "h": Assessment(Verdict.UP, is_damped=True),
+    "B": Assessment(Verdict.UP, is_damped=True, was_busy=True),
+    "H": Assessment(Verdict.DOWN, is_damped=True),
 }
 
 
 def situation(v4, v6="", min_healthy=ONE):
-    """Return a host, its health states and SMTP conditions from words such as ``u t 2h``."""
+    """Return a host and its assessments from words such as ``u t 2h``."""
     plain = (re.sub("[^0-9 ]", "u", words) for words in (v4, v6))
-    host, healths = make_host(*plain, min_healthy)
-    conditions = {}
+    host, assessments = make_host(*plain, min_healthy)
     for member, word in zip(host.members, f"{v4} {v6}".split(), strict=True):
-        key = member.target.key
-        healths[key], conditions[key] = CONDITIONS.get(word[-1]) or (LETTERS[word[-1]], ORDINARY)
-    return host, healths, conditions
+        assessments[member.target.key] = (LETTERS | CONDITIONS)[word[-1]]
+    return host, assessments

@@ -1,6 +1,6 @@
 """A seeded simulation of senders, resolvers, faulty and busy nodes, and their health checks.
 
-The state machine, the conditions and the selection are the real ones. Time is simulated. Senders
+The state machine and the selection are the real ones. Time is simulated. Senders
 act as Postfix does: they shuffle an answer and go on to the next address after a failure.
 """
 
@@ -9,11 +9,10 @@ import itertools
 import random
 from dataclasses import dataclass, field
 
-from rrdns.health.conditions import ConditionTracker
-from rrdns.health.state import health, new_state, next_interval_seconds, step
+from rrdns.health.state import new_state, next_seconds, step
 from rrdns.model.hosts import Host, Member
 from rrdns.model.names import from_text
-from rrdns.model.targets import Family, ProbeResult, ProbeSettings, Reason, Target
+from rrdns.model.targets import CheckKind, Family, ProbeResult, ProbeSettings, Reason, Target
 from rrdns.selection.select import select
 
 TTL = 60
@@ -68,8 +67,7 @@ class Simulation:
         self.targets = [Target(f"192.0.2.{number}", self.settings) for number in range(len(nodes))]
         members = (Member(f"n{n}", "primary", target) for n, target in enumerate(self.targets))
         self.host = Host(from_text("mx1.example.com."), tuple(members))
-        self.states = {target.key: new_state(0.0) for target in self.targets}
-        self.tracker = ConditionTracker()
+        self.states = {target.key: new_state(self.settings, 0.0) for target in self.targets}
         self.answer = frozenset(range(len(nodes)))
         self.caches = [self.answer] * RESOLVERS
         self.outcome, self.now, self._events, self._order = Outcome(), 0.0, [], itertools.count()
@@ -102,13 +100,12 @@ class Simulation:
         while not self.static:
             greeting = self.nodes[number].greeting(self.now, self.dice)
             yield (took := timeouts.get(greeting, 0.0))
-            state = self.states[key] = step(self.states[key], RESULTS[greeting], self.now, settings)
-            failed = () if greeting == "ok" else (key,)
-            self.tracker.observe({key: state}, failed, {key: settings}, self.now)
-            healths = {key: health(each) for key, each in self.states.items()}
-            chosen = select(self.host, healths, conditions=self.tracker.conditions)[Family.IPV4]
+            state = step(self.states[key], CheckKind.FAST, RESULTS[greeting], self.now, settings)
+            self.states[key] = state
+            assessments = {key: each.assessment for key, each in self.states.items()}
+            chosen = select(self.host, assessments)[Family.IPV4]
             self.answer = frozenset(int(member.node[1:]) for member in chosen.selected)
-            yield max(0.0, next_interval_seconds(state, settings) - took)
+            yield max(0.0, next_seconds(state, CheckKind.FAST, settings) - took)
 
     def _resolve(self, number):
         yield TTL * number / RESOLVERS

@@ -5,9 +5,10 @@ from collections.abc import Mapping
 from rrdns.model.hosts import Choice, Host, Member, Selection
 from rrdns.model.names import Name, from_text
 from rrdns.model.snapshot import HostAnswer, Snapshot
-from rrdns.model.targets import Family, Health, ProbeSettings, Target
+from rrdns.model.targets import Family, ProbeSettings, Target
 from rrdns.model.zones import Contents, Profile, RRset, Soa, Zone
 from rrdns.zonefile.records_file import parse_zone_file
+from support.worlds.assessments import Assessed
 
 
 def soa(ttl_seconds: int = 3600, minimum_seconds: int = 60, *, in_zone: bool = True) -> Soa:
@@ -49,7 +50,7 @@ def host_answers(found: Host) -> dict[tuple[Name, int], HostAnswer]:
     for family in Family:
         members = found.considered(family)
         packed = [each.target.packed for each in members]
-        choices = tuple(Choice(each, Health.UP, True, "healthy") for each in members)
+        choices = tuple(Choice(each, Assessed.UP, True, "healthy") for each in members)
         answers[found.name, family.rrtype] = HostAnswer(
             Selection(found, family, choices, failopen=False, degraded=False),
             tuple(tuple(packed[lead:] + packed[:lead]) for lead in range(len(packed))),

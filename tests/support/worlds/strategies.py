@@ -12,17 +12,19 @@ from hypothesis.strategies import DrawFn, SearchStrategy
 from rrdns.dns.cookie import server_cookie
 from rrdns.features.whole_zones.overlay import overlaid
 from rrdns.features.whole_zones.schema import PARTS
+from rrdns.model.assessment import Assessment
 from rrdns.model.endpoints import Endpoint
 from rrdns.model.hosts import Host, Member, MinHealthy
 from rrdns.model.index import targets_of
 from rrdns.model.names import ROOT, Name, Prefix, suffix_offsets
 from rrdns.model.rrtypes import AAAA, CNAME, DS, MX, NS, SOA, TXT, A
 from rrdns.model.settings import Config, Limits, ServerSettings
-from rrdns.model.targets import Check, Health, Override, ProbeSettings, Target, TargetKey, Verdict
+from rrdns.model.targets import Check, Override, ProbeSettings, Target, TargetKey, Verdict
 from rrdns.model.zone_map import ZoneMap
 from rrdns.model.zones import Contents, HostedZoneInfo, Profile, RRset, Soa, Zone
 from rrdns.selection.select import Overrides
 from support.wire.queries import message, opt, question
+from support.worlds.assessments import Assessed
 
 LABELS = (b"\1a", b"\1b", b"\1c", b"\1*", b"\3mx1")
 APEXES = (b"\1a\0", b"\1b\1a\0", b"\1c\1b\1a\0", b"\4test\0", b"\3mx1\4test\0")
@@ -214,10 +216,10 @@ def configs(draw: DrawFn) -> Config:
     )
 
 
-def healths(config: Config) -> SearchStrategy[Mapping[TargetKey, Health]]:
+def healths(config: Config) -> SearchStrategy[Mapping[TargetKey, Assessment]]:
     """Draw a health state for every checked address."""
     keys = [target.key for target in targets_of(config)]
-    return st.fixed_dictionaries({key: st.sampled_from(list(Health)) for key in keys})
+    return st.fixed_dictionaries({key: st.sampled_from(Assessed.ALL) for key in keys})
 
 
 def overrides() -> SearchStrategy[Overrides]:

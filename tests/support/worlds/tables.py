@@ -8,9 +8,10 @@ from pathlib import Path
 from rrdns.config.files.loader import load
 from rrdns.dns.options import Asker, Transport
 from rrdns.dns.responder import respond
+from rrdns.model.assessment import Assessment
 from rrdns.model.settings import Config
 from rrdns.model.snapshot import Snapshot
-from rrdns.model.targets import Health, TargetKey
+from rrdns.model.targets import TargetKey
 from rrdns.selection.snapshot import make_snapshot
 from rrdns.table.compiler import compile_table
 from rrdns.table.table import SLOTS, Table
@@ -68,7 +69,7 @@ def configure(text: str = CONFIGURATION, files: Mapping[str, str] | None = None)
 
 
 def snapshot_of(
-    text: str = CONFIGURATION, healths: Mapping[TargetKey, Health] | None = None
+    text: str = CONFIGURATION, healths: Mapping[TargetKey, Assessment] | None = None
 ) -> Snapshot:
     """Return the snapshot of a configuration, by default with every target unknown."""
     return make_snapshot(configure(text), healths or {})

@@ -5,7 +5,7 @@ from dataclasses import replace
 from typing import Any
 
 from rrdns.health.state import TargetState
-from rrdns.model.endpoints import Endpoint
+from rrdns.model.assessment import Assessment
 from rrdns.model.hosts import Choice, Host, Member, Node, Selection
 from rrdns.model.names import from_text
 from rrdns.model.settings import Config, Limits, ServerSettings
@@ -13,7 +13,6 @@ from rrdns.model.snapshot import HostAnswer, Snapshot
 from rrdns.model.targets import (
     Check,
     Family,
-    Health,
     ProbeResult,
     ProbeSettings,
     Reason,
@@ -24,6 +23,7 @@ from rrdns.model.targets import (
 from rrdns.model.traffic import TrafficCounts
 from rrdns.model.zones import Contents, Profile, Soa, Zone
 from rrdns.web.view import ReloadState, View
+from support.worlds.assessments import Assessed, fast_state
 
 SETTINGS = ProbeSettings()
 MONOTONIC_NOW = 1000.0
@@ -52,36 +52,40 @@ def state(
     since: float = MONOTONIC_NOW - 60,
     last_at: float | None = None,
 ) -> TargetState:
-    return TargetState(
-        verdict=verdict,
-        since=since,
-        successes=0,
-        failures=0,
+    return fast_state(
+        verdict,
+        since,
         last=last,
         last_at=last_at if last_at is not None or last is None else MONOTONIC_NOW - 2,
-        added_by_reload=False,
+        failure=last if verdict is Verdict.DOWN else None,
     )
 
 
-def answer(of: Host, family: Family, out: Mapping[str, Health], failopen: bool) -> HostAnswer:
+def with_states(view: View, states: Mapping[TargetKey, TargetState]) -> View:
+    """Return the view of a server without a cluster whose checks have these states."""
+    assessments = {key: each.assessment for key, each in states.items()}
+    return replace(view, states=states, assessments=assessments)
+
+
+def answer(of: Host, family: Family, out: Mapping[str, Assessment], failopen: bool) -> HostAnswer:
     """Return a host's answer without the addresses in `out`, or with all if `failopen`."""
     choices = tuple(
         Choice(
             one,
-            out.get(one.target.address, Health.UP),
+            out.get(one.target.address, Assessed.UP),
             failopen or one.target.address not in out,
             "",
         )
         for one in of.considered(family)
     )
-    degraded = bool(choices) and all(choice.health is Health.DOWN for choice in choices)
+    degraded = bool(choices) and all(choice.assessment == Assessed.DOWN for choice in choices)
     return HostAnswer(Selection(of, family, choices, failopen and bool(choices), degraded), ())
 
 
 def make_view(
     *hosts: Host,
     states: Mapping[TargetKey, TargetState] | None = None,
-    out: Mapping[str, Health] | None = None,
+    out: Mapping[str, Assessment] | None = None,
     failopen: bool = False,
     **changes: Any,
 ) -> View:
@@ -109,7 +113,8 @@ def make_view(
     view = View(
         config=config,
         snapshot=Snapshot(zones, profiles, domains, answers),
-        states=states or {},
+        states={},
+        assessments={},
         generation=7,
         ready=True,
         troubles=(),
@@ -123,7 +128,7 @@ def make_view(
         monotonic_now=MONOTONIC_NOW,
         unix_now=UNIX_NOW,
     )
-    return replace(view, **changes)
+    return replace(with_states(view, states or {}), **changes)
 
 
 def cluster() -> View:
@@ -153,7 +158,7 @@ def cluster() -> View:
             TargetKey("2001:db8::21", 25, Check.EHLO): state(Verdict.DOWN, down),
             TargetKey("203.0.113.10", 2525, Check.EHLO): state(Verdict.UNKNOWN),
         },
-        out={"192.0.2.21": Health.DOWN},
+        out={"192.0.2.21": Assessed.DOWN},
         traffic=replace(
             NO_TRAFFIC,
             requests={("udp", "ipv4", "MX"): 9},

@@ -3,11 +3,12 @@
 from typing import Any
 
 import pytest
+from support.worlds.assessments import fresh
 from support.worlds.views import cluster, host, make_view, member
 
 from rrdns.cli.monitoring_plugin import check
-from rrdns.health.state import unprobed_state
 from rrdns.model.errors import ControlError, NotRunningError
+from rrdns.model.targets import Check, ProbeSettings
 from rrdns.web.status import status
 
 
@@ -20,7 +21,7 @@ def raises(error: Exception) -> Any:
 
 def test_all_is_well() -> None:
     only = host("mx1.example.com.", member("filter1", "primary", "192.0.2.11"))
-    states = {only.members[0].target.key: unprobed_state(0.0)}
+    states = {only.members[0].target.key: fresh(0.0, settings=ProbeSettings(check=Check.NONE))}
     view = make_view(only, states=states)
     assert check(lambda: status(view)) == (
         0,

@@ -8,10 +8,11 @@ from support.worlds.snapshots import contents, host, snapshot
 from rrdns.dns.chaos import chaos, character_strings, joined_strings, rotation_name
 from rrdns.dns.message import Reply
 from rrdns.dns.options import Asker, Transport
+from rrdns.model.assessment import Assessment
 from rrdns.model.names import from_text
 from rrdns.model.rrtypes import AAAA, ANY, NOERROR, REFUSED, TXT, A
 from rrdns.model.snapshot import Snapshot
-from rrdns.model.targets import Health, Override, Verdict
+from rrdns.model.targets import Override, Verdict
 
 NEAR = Asker(Transport.UDP, bytes([127, 0, 0, 53]))
 NEAR6 = Asker(Transport.UDP, bytes(15) + b"\1")
@@ -92,7 +93,7 @@ def test_overrides_are_returned_with_the_states(
     key = (from_text("mx1.test."), A)
     answer = world.answers[key]
     (choice,) = answer.selection.choices
-    changed = dataclasses.replace(choice, health=Health(override.state), override=override)
+    changed = dataclasses.replace(choice, assessment=Assessment(override.state), override=override)
     selection = dataclasses.replace(answer.selection, choices=(changed,))
     answers = {key: dataclasses.replace(answer, selection=selection)}
     (found,) = texts(ask(dataclasses.replace(world, answers=answers), "status.rrdns.", asker=NEAR))

@@ -3,6 +3,7 @@
 import dataclasses
 
 import pytest
+from support.worlds.assessments import Assessed
 from support.worlds.snapshots import contents, host, snapshot
 from support.worlds.tables import configure
 
@@ -12,7 +13,7 @@ from rrdns.model.index import targets_of
 from rrdns.model.names import from_text
 from rrdns.model.rrtypes import MX, A, type_number
 from rrdns.model.snapshot import HostAnswer, Snapshot
-from rrdns.model.targets import Health, Override, Verdict
+from rrdns.model.targets import Override, Verdict
 from rrdns.model.zones import HostedZoneInfo, RRset
 from rrdns.selection.select import Overrides
 from rrdns.selection.snapshot import make_snapshot
@@ -132,7 +133,7 @@ def test_problems_are_shown(world: Snapshot) -> None:
     one, two = whole.selection.choices
     selection = dataclasses.replace(
         whole.selection,
-        choices=(one, Choice(two.member, Health.DOWN, False, "down")),
+        choices=(one, Choice(two.member, Assessed.DOWN, False, "down")),
         failopen=True,
         degraded=True,
     )
@@ -222,7 +223,7 @@ def test_tiers_weights_overrides_and_the_fallback_are_shown(
     name: str, down: set[str], overrides: Overrides, lines: list[str]
 ) -> None:
     config = configure(LAYERS)
-    healths = {each.key: Health.DOWN for each in targets_of(config) if each.address in down}
+    healths = {each.key: Assessed.DOWN for each in targets_of(config) if each.address in down}
     told = tell(make_snapshot(config, healths, overrides=overrides), f"{name}.example.com.", "A")
     assert told.lines()[2 : 2 + len(lines)] == lines
     assert told.lines()[2 + len(lines)] == "answer:"
@@ -232,7 +233,9 @@ def test_the_answer_size_and_the_nodes_of_addresses_are_shown() -> None:
     config = configure(LAYERS)
     told = tell(make_snapshot(config, {}), "mx1.example.com.", "A")
     assert told.lines()[2] == "host: mx1.example.com. ipv4 (weighted, 2 of 3 per response)"
-    down = {each.key: Health.DOWN for each in targets_of(config) if each.address == "203.0.113.10"}
+    down = {
+        each.key: Assessed.DOWN for each in targets_of(config) if each.address == "203.0.113.10"
+    }
     host = tell(make_snapshot(config, down), "mx4.example.com.", "A").as_dict()["host"]
     assert host["by_fallback"] is True
     assert [(one["address"], one["weight"], one["fallback"]) for one in host["addresses"]] == [

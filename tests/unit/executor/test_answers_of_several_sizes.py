@@ -2,6 +2,7 @@
 
 import pytest
 from support.wire.queries import message, opt, question
+from support.worlds.assessments import Assessed
 from support.worlds.signing import signed
 from support.worlds.tables import configure
 
@@ -10,7 +11,6 @@ from rrdns.dns.responder import respond
 from rrdns.model.index import targets_of
 from rrdns.model.names import from_text
 from rrdns.model.rrtypes import A
-from rrdns.model.targets import Health
 from rrdns.selection.snapshot import make_snapshot
 from rrdns.table.compiler import compile_table
 
@@ -32,7 +32,7 @@ CLIENT = bytes([192, 0, 2, 99])
 def test_the_executor_matches_the_responder(make_executor, signatures, dead, sizes):
     sign = signed if signatures else lambda snapshot: snapshot
     first = sign(make_snapshot(CONFIG, {}))
-    healths = {target.key: Health.DOWN for target in targets_of(CONFIG)[3 - dead :]}
+    healths = {target.key: Assessed.DOWN for target in targets_of(CONFIG)[3 - dead :]}
     snapshot = sign(make_snapshot(CONFIG, healths, previous=first))
     executor = make_executor(compile_table(snapshot, 2, compile_table(first, 1)))
     edns = opt(1232, flags=0x8000 * signatures)

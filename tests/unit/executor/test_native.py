@@ -10,6 +10,7 @@ from typing import Any
 import pytest
 from support.stages.executors import require_native
 from support.wire.queries import make_query, opt
+from support.worlds.assessments import Assessed
 from support.worlds.tables import TCP4, UDP4, expected, first_address, usual
 
 from rrdns.executor.python import PythonExecutor
@@ -17,7 +18,6 @@ from rrdns.model.index import targets_of
 from rrdns.model.names import from_text
 from rrdns.model.rrtypes import NOERROR, A
 from rrdns.model.shards import Shards
-from rrdns.model.targets import Health
 from rrdns.selection.snapshot import make_snapshot
 from rrdns.table.compiler import compile_table
 from rrdns.table.table import Entry, Node, Table, Template
@@ -46,7 +46,7 @@ def native(table: Table, previous: Any = None) -> Any:
 
 def without(*ends: str, generation: int = 2, previous: Table = TABLE) -> Table:
     """Return a table in which the targets whose addresses end in one of `ends` are down."""
-    down = {t.key: Health.DOWN for t in targets_of(CONFIG) if t.address.endswith(ends)}
+    down = {t.key: Assessed.DOWN for t in targets_of(CONFIG) if t.address.endswith(ends)}
     return compile_table(make_snapshot(CONFIG, down), generation, previous)
 
 

@@ -6,6 +6,7 @@ from typing import Any
 import pytest
 from support.stages.executors import require_native
 from support.wire.queries import make_query, opt
+from support.worlds.assessments import Assessed
 from support.worlds.tables import UDP4, expected, rcode, usual
 
 from rrdns.dns.query import OPTION_KEEPALIVE, OPTION_NSID
@@ -14,14 +15,13 @@ from rrdns.model.index import targets_of
 from rrdns.model.names import from_text
 from rrdns.model.rrtypes import NOERROR, REFUSED
 from rrdns.model.shards import Shards
-from rrdns.model.targets import Health
 from rrdns.selection.snapshot import make_snapshot
 from rrdns.table.compiler import compile_table
 from rrdns.table.table import SLOTS, Table
 
 CONFIG, SNAPSHOT, TABLE = usual()
 MX1 = from_text("mx1.example.com.")
-DOWN = {each.key: Health.DOWN for each in targets_of(CONFIG) if each.address.endswith(".11")}
+DOWN = {each.key: Assessed.DOWN for each in targets_of(CONFIG) if each.address.endswith(".11")}
 
 
 @pytest.fixture(autouse=True, scope="module")

@@ -6,6 +6,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 from support.stages.executors import Maker
 from support.wire.queries import make_query, opt
+from support.worlds.assessments import Assessed
 from support.worlds.tables import (
     CONFIGURATION,
     TCP4,
@@ -27,7 +28,6 @@ from rrdns.model.index import targets_of
 from rrdns.model.names import from_text
 from rrdns.model.rrtypes import MX, NOERROR, NXDOMAIN, REFUSED, TXT, A
 from rrdns.model.snapshot import Snapshot
-from rrdns.model.targets import Health
 from rrdns.model.zones import RRset
 from rrdns.selection.snapshot import make_snapshot
 from rrdns.table.compiler import compile_table
@@ -35,7 +35,9 @@ from rrdns.table.compiler import compile_table
 CONFIG, SNAPSHOT, TABLE = usual()
 MX1 = from_text("mx1.example.com.")
 MX3 = from_text("mx3.example.com.")
-SERVER1_DOWN = {target.key: Health.DOWN for target in targets_of(CONFIG) if "11" in target.address}
+SERVER1_DOWN = {
+    target.key: Assessed.DOWN for target in targets_of(CONFIG) if "11" in target.address
+}
 TC = 0x02
 
 

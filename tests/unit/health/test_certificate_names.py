@@ -1,19 +1,27 @@
 """Tests that with `verify`, a certificate is judged separately for each host name."""
 
-from rrdns.health.state import new_state, step
-from rrdns.model.targets import Dane, ProbeResult, ProbeSettings, Reason, TlsaRecords, Verdict
+from support.worlds.assessments import fast_step, fresh
+
+from rrdns.model.targets import (
+    Dane,
+    ProbeResult,
+    ProbeSettings,
+    Reason,
+    TlsaRecords,
+    Verdict,
+)
 
 VERIFY = ProbeSettings(verify=True)
 
 
 def run(*validities, settings=VERIFY, tlsa=()):
-    state = new_state(0.0)
+    state = fresh(0.0)
     for validity in validities:
         reason = Reason.TLS if False in validity.values() else Reason.OK
         result = ProbeResult(reason, tlsa=tlsa, verified=tuple(validity.items()))
-        state = step(state, result, 1.0, settings)
+        state = fast_step(state, result, 1.0, settings)
     assert state.verdict is Verdict.UP
-    return state.unfit
+    return state.assessment.invalid_for
 
 
 GOOD, BAD, SILENT = ({"mx1": True, "mx2": each} for each in (True, False, None))

@@ -3,11 +3,13 @@
 import io
 import json
 import logging
-from dataclasses import replace
+
+from support.worlds.assessments import fast_state, fast_step, fresh
 
 from rrdns.health.event_counts import Tally
-from rrdns.health.events import describe_change, describe_fits, describe_result, describe_target
-from rrdns.health.state import CertificateMatches, TargetState, new_state, step
+from rrdns.health.events import change_events, describe_result, describe_target
+from rrdns.health.state import TargetState
+from rrdns.model.assessment import Assessment
 from rrdns.model.targets import ProbeResult, ProbeSettings, Reason, Target, Verdict
 from rrdns.process.logs import set_up
 
@@ -17,9 +19,14 @@ BUSY = ProbeResult(Reason.BUSY, "banner", 421, 'too "many"')
 
 
 def down() -> tuple[TargetState, TargetState]:
-    before = step(new_state(1000.0), ProbeResult(Reason.OK, None, 250, "mx"), 1001.5, SETTINGS)
-    once = step(before, BUSY, 1100.0, SETTINGS)
-    return before, step(once, BUSY, 1100.5, SETTINGS)
+    before = fast_step(fresh(1000.0), ProbeResult(Reason.OK, None, 250, "mx"), 1001.5, SETTINGS)
+    once = fast_step(before, BUSY, 1100.0, SETTINGS)
+    return before, fast_step(once, BUSY, 1100.5, SETTINGS)
+
+
+def describe_change(before, after):
+    [(_, text)] = change_events("T", before, after)
+    return text.removeprefix("event=target_state T ")
 
 
 def test_targets() -> None:
@@ -39,7 +46,7 @@ def test_changes() -> None:
         "state=down was=up was_seconds=99.000 result=busy phase=banner code=421"
         r' text="too \"many\""'
     )
-    unprobed = TargetState(Verdict.UNKNOWN, 2000.0)
+    unprobed = fast_state(Verdict.UNKNOWN, 2000.0)
     assert describe_change(before, unprobed) == (
         "state=unknown was=up was_seconds=998.500 unrenewed_seconds=998.500"
     )
@@ -87,12 +94,16 @@ def test_a_tally() -> None:
 
 
 def test_hosts_that_a_certificate_does_not_match() -> None:
-    fits = [
-        {},
-        {"mx2": CertificateMatches(is_out=True), "mx1": CertificateMatches(is_out=True)},
-        {"mx1": CertificateMatches(is_out=True)},
-    ]
-    none, both, one = (replace(new_state(0.0), fits=each) for each in fits)
-    assert describe_fits(none, both) == "left=mx1,mx2"
-    assert describe_fits(both, one) == "back=mx2"
-    assert describe_fits(one, one) == ""
+    none, both, one = (
+        TargetState(0.0, Assessment(invalid_for=frozenset(hosts)))
+        for hosts in ((), ("mx2", "mx1"), ("mx1",))
+    )
+    assert describe_change(none, both) == "event=target_fits T left=mx1,mx2"
+    assert describe_change(both, one) == "event=target_fits T back=mx2"
+    assert list(change_events("T", one, one)) == []
+
+
+def test_the_start_and_the_end_of_flap_damping():
+    steady, damped = (TargetState(0.0, Assessment(is_damped=each)) for each in (False, True))
+    assert describe_change(steady, damped).startswith("event=target_damped T: ")
+    assert describe_change(damped, steady) == "event=target_undamped T"

@@ -3,6 +3,7 @@
 from dataclasses import replace
 
 import pytest
+from support.worlds.assessments import Assessed
 from support.worlds.views import host, make_view, member
 
 from rrdns.health import history_recorder
@@ -17,8 +18,7 @@ from rrdns.health.history import (
     Subject,
 )
 from rrdns.health.history_recorder import MAX_EVENTS_PER_SUBJECT, HistoryRecorder
-from rrdns.model.conditions import Condition
-from rrdns.model.targets import Health, Override, Verdict
+from rrdns.model.targets import Override, Verdict
 from rrdns.selection.snapshot import make_snapshot
 
 MEMBERS = [member(f"node{n}", "primary", f"192.0.2.{n}", verify=True) for n in (1, 2, 3)]
@@ -26,7 +26,7 @@ PLACES = [Place(f"node{n}", "primary", f"192.0.2.{n}", 25) for n in (1, 2, 3)]
 KEYS = [each.target.key for each in MEMBERS]
 MX1, MX2 = (host(f"mx{n}.example.com.", *MEMBERS) for n in (1, 2))
 CONFIG = make_view(MX1, MX2).config
-UP, DOWN = Health.UP, Health.DOWN
+UP, DOWN = Assessed.UP, Assessed.DOWN
 UP_MINUTE, NO_DATA = Minute(has_data=True), Minute(has_data=False)
 
 
@@ -62,13 +62,13 @@ def test_an_outage_is_one_event_although_two_hosts_have_the_address():
         (DOWN, {"overrides": {("node1", None): Override(Verdict.DOWN, 0, None, "disks")}},
          Kind.DRAIN, "disks"),
         (DOWN, {"overrides": {("node1", None): Override(Verdict.UP, 0)}}, Kind.FORCED_UP, ""),
-        (DOWN, {"conditions": {KEYS[0]: Condition(is_draining=True)}},
+        (DOWN._replace(is_draining=True), {},
          Kind.DRAIN, "timeout at 192.0.2.1"),
-        (UP, {"conditions": {KEYS[0]: Condition(is_damped=True)}},
+        (UP._replace(is_damped=True), {},
          Kind.HELD_OUT, "flap damping"),
-        (UP, {"unfit": {KEYS[0]: frozenset({"mx1.example.com"})}},
+        (UP._replace(invalid_for=frozenset({"mx1.example.com"})), {},
          Kind.INVALID_CERTIFICATE, "not valid for an MX host"),
-        (Health.UNKNOWN, {}, Kind.UNCHECKED, "no health check result"),
+        (Assessed.UNKNOWN, {}, Kind.UNCHECKED, "no health check result"),
     ],
 )  # fmt: skip
 def test_other_states_of_an_address(health, inputs, kind, reason):
@@ -77,7 +77,7 @@ def test_other_states_of_an_address(health, inputs, kind, reason):
 
 
 def test_the_wait_for_a_first_result_is_no_event():
-    assert events(recorder((10, snapshot(Health.PENDING)), (11, snapshot()))) == []
+    assert events(recorder((10, snapshot(Assessed.PENDING)), (11, snapshot()))) == []
 
 
 def test_hosts_that_fail_open_or_use_their_fallback():

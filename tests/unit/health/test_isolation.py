@@ -1,6 +1,6 @@
 """Tests how a server detects its own network outage, in which nodes seem to fail one by one."""
 
-from dataclasses import replace
+from support.worlds.assessments import fast_state, fresh
 
 from rrdns.health.isolation import (
     Blindness,
@@ -10,8 +10,8 @@ from rrdns.health.isolation import (
     is_nothing_up,
     recovery_state,
 )
-from rrdns.health.state import TargetState, unprobed_state
-from rrdns.model.targets import ProbeResult, Reason, Verdict
+from rrdns.health.state import TargetState
+from rrdns.model.targets import Check, ProbeResult, ProbeSettings, Reason, Verdict
 
 OK = ProbeResult(Reason.OK)
 LATE = ProbeResult(Reason.TIMEOUT, "connect", seconds={"connect": 2.0})
@@ -19,11 +19,11 @@ ALONE = RecoveryState(RecoveryStage.ISOLATED, 100.0)
 
 
 def up(at: float) -> TargetState:
-    return TargetState(Verdict.UP, 0.0, last=OK, last_at=at)
+    return fast_state(Verdict.UP, 0.0, last=OK, last_at=at)
 
 
 def down(at: float) -> TargetState:
-    return TargetState(Verdict.DOWN, 0.0, last=LATE, last_at=at)
+    return fast_state(Verdict.DOWN, 0.0, last=LATE, last_at=at)
 
 
 def test_nothing_is_seen_until_a_check_passes() -> None:
@@ -44,7 +44,7 @@ def test_a_failure_is_trusted_once_another_node_answers() -> None:
 
 def test_a_node_that_fails_for_the_first_time_is_checked_again() -> None:
     dawn = RecoveryState(RecoveryStage.RECOVERING, 101.0)
-    doubted = TargetState(Verdict.UP, 0.0, failures=1, last=LATE, last_at=107.0)
+    doubted = fast_state(Verdict.UP, 0.0, failures=1, last=LATE, last_at=107.0)
     assert recovery_state(dawn, [up(107.0), doubted]) == dawn
     assert recovery_state(dawn, [up(107.0), up(99.0)]) == dawn
     assert recovery_state(dawn, [up(107.0), up(105.0)]).stage is RecoveryStage.NORMAL
@@ -58,7 +58,7 @@ def test_by_day_each_node_counts_for_itself() -> None:
 def test_after_an_outage_all_nodes_are_checked_first() -> None:
     night = recovery_state(RecoveryState(RecoveryStage.NORMAL, 101.0), [down(104.0), down(105.0)])
     assert night == RecoveryState(RecoveryStage.ISOLATED, 105.0)
-    returning = replace(down(107.0), last=OK, successes=1)
+    returning = fast_state(Verdict.DOWN, last=OK, last_at=107.0, successes=1)
     assert recovery_state(night, [up(106.0), returning]) == RecoveryState(
         RecoveryStage.RECOVERING, 106.0
     )
@@ -69,14 +69,14 @@ def test_after_an_outage_all_nodes_are_checked_first() -> None:
 
 
 def test_targets_without_checks_are_ignored() -> None:
-    assert is_nothing_up([down(1.0), unprobed_state(0.0)])
+    assert is_nothing_up([down(1.0), fresh(0.0, settings=ProbeSettings(check=Check.NONE))])
     assert not is_nothing_up([down(1.0), up(1.0)])
-    assert recovery_state(ALONE, [unprobed_state(0.0)]) == RecoveryState(
-        RecoveryStage.ISOLATED, 0.0
-    )
+    assert recovery_state(
+        ALONE, [fresh(0.0, settings=ProbeSettings(check=Check.NONE))]
+    ) == RecoveryState(RecoveryStage.ISOLATED, 0.0)
     # A target whose down state was restored after a restart, and was not checked since, does not
     # delay the recovery.
-    restored = TargetState(Verdict.DOWN, 0.0)
+    restored = fast_state(Verdict.DOWN, 0.0)
     assert (
         recovery_state(RecoveryState(RecoveryStage.RECOVERING, 100.5), [up(104.0), restored]).stage
         is RecoveryStage.NORMAL
@@ -84,12 +84,12 @@ def test_targets_without_checks_are_ignored() -> None:
 
 
 def local(at: float, text: str | None = "no route") -> TargetState:
-    return TargetState(Verdict.UP, 0.0, last=ProbeResult(Reason.LOCAL, text=text), last_at=at)
+    return fast_state(Verdict.UP, 0.0, last=ProbeResult(Reason.LOCAL, text=text), last_at=at)
 
 
 def test_a_server_is_blind_while_no_check_leaves_it() -> None:
     assert blindness(None, []) is None
-    assert blindness(None, [unprobed_state(1.0)]) is None
+    assert blindness(None, [fresh(1.0, settings=ProbeSettings(check=Check.NONE))]) is None
     assert blindness(None, [up(1.0), local(2.0)]) is None
     assert blindness(None, [down(1.0), local(2.0)]) is None
     blind = Blindness(2.0, "no route")

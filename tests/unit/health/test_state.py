@@ -3,21 +3,14 @@
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
+from support.worlds.assessments import fast_step, fresh
 
-from rrdns.health.state import (
-    TargetState,
-    health,
-    lapse,
-    lapse_seconds,
-    new_state,
-    next_interval_seconds,
-    step,
-    unprobed_state,
-)
+from rrdns.health.check_state import valid_seconds
+from rrdns.health.state import TargetState, expired, next_seconds
 from rrdns.model.targets import (
     Check,
+    CheckKind,
     Dane,
-    Health,
     ProbeResult,
     ProbeSettings,
     Reason,
@@ -35,9 +28,9 @@ LETTERS = {"+": OK, "-": FAILED, ".": LOCAL}
 
 def after(history: str, settings: ProbeSettings = SETTINGS, reload: bool = False) -> TargetState:
     """Return the state after one probe result per character, at the times 1, 2, 3 and so on."""
-    state = new_state(0.0, reload)
+    state = fresh(0.0, reload)
     for now, letter in enumerate(history, start=1):
-        state = step(state, LETTERS[letter], float(now), settings)
+        state = fast_step(state, LETTERS[letter], float(now), settings)
     return state
 
 
@@ -73,20 +66,20 @@ def test_verdict_after_a_history(history: str, verdict: Verdict, since: float) -
 
 @pytest.mark.parametrize("reason", [reason for reason in Reason if reason.is_failure])
 def test_every_reason_of_the_far_end_counts(reason: Reason) -> None:
-    state = step(
-        step(new_state(0), ProbeResult(reason), 1, SETTINGS), ProbeResult(reason), 2, SETTINGS
+    state = fast_step(
+        fast_step(fresh(0), ProbeResult(reason), 1, SETTINGS), ProbeResult(reason), 2, SETTINGS
     )
     assert state.verdict is Verdict.DOWN
-    assert state.last == ProbeResult(reason)
+    assert state.fast.last == ProbeResult(reason)
 
 
 def test_a_local_error_is_stored_but_not_counted() -> None:
     before, state = after("+-"), after("+-.")
-    assert (state.last, state.last_at) == (LOCAL, 3)
-    assert (state.verdict, state.failures, state.renewed_at) == (
+    assert (state.fast.last, state.fast.last_at) == (LOCAL, 3)
+    assert (state.verdict, state.fast.failures, state.fast.renewed_at) == (
         before.verdict,
-        before.failures,
-        before.renewed_at,
+        before.fast.failures,
+        before.fast.renewed_at,
     )
 
 
@@ -108,7 +101,7 @@ def test_a_local_error_is_stored_but_not_counted() -> None:
 )
 def test_pace(history: str, expected: str) -> None:
     seconds = {"settled": SETTINGS.interval_seconds, "fast": SETTINGS.fast_interval_seconds}
-    assert next_interval_seconds(after(history), SETTINGS) == seconds[expected]
+    assert next_seconds(after(history), CheckKind.FAST, SETTINGS) == seconds[expected]
 
 
 @pytest.mark.parametrize(
@@ -122,7 +115,7 @@ def test_pace(history: str, expected: str) -> None:
     ],
 )
 def test_lapse_seconds_cover_the_slowest_probe(check: Check, seconds: float) -> None:
-    assert lapse_seconds(ProbeSettings(check=check)) == seconds
+    assert valid_seconds(ProbeSettings(check=check)) == seconds
 
 
 def longest(table: Table, step: Step = Step.GREETING) -> int:
@@ -137,61 +130,61 @@ def longest(table: Table, step: Step = Step.GREETING) -> int:
 def test_each_check_has_as_many_replies_as_its_dialogue(check: Check) -> None:
     once = ProbeSettings(check=check, command_timeout_seconds=1)
     none = ProbeSettings(check=check, command_timeout_seconds=0)
-    assert lapse_seconds(once) - lapse_seconds(none) == longest(TABLES.get(check, {}))
+    assert valid_seconds(once) - valid_seconds(none) == longest(TABLES.get(check, {}))
 
 
 @pytest.mark.parametrize("history", ["+", "--"])
 def test_a_verdict_lapses_when_it_is_not_renewed(history: str) -> None:
     state = after(history)
-    end = len(history) + lapse_seconds(SETTINGS)
-    assert lapse(state, end, SETTINGS) is state
-    lapsed = lapse(state, end + 0.001, SETTINGS)
+    end = len(history) + valid_seconds(SETTINGS)
+    assert expired(state, end, SETTINGS) is state
+    lapsed = expired(state, end + 0.001, SETTINGS)
     assert (lapsed.verdict, lapsed.since) == (Verdict.UNKNOWN, end + 0.001)
-    assert (lapsed.successes, lapsed.failures) == (0, 0)
-    assert (lapsed.last, lapsed.last_at) == (state.last, state.last_at)
-    assert lapse(lapsed, end + 1000, SETTINGS) is lapsed
+    assert (lapsed.fast.successes, lapsed.fast.failures) == (0, 0)
+    assert (lapsed.fast.last, lapsed.fast.last_at) == (state.fast.last, state.fast.last_at)
+    assert expired(lapsed, end + 1000, SETTINGS) is lapsed
 
 
 def test_a_local_error_does_not_renew_a_verdict() -> None:
     state = after("+")
     for now in range(2, 60):
-        state = lapse(step(state, LOCAL, now, SETTINGS), now, SETTINGS)
+        state = expired(fast_step(state, LOCAL, now, SETTINGS), now, SETTINGS)
     assert state.verdict is Verdict.UNKNOWN
 
 
 def test_an_old_failure_is_forgotten_too() -> None:
-    state = lapse(after("-"), 1000, SETTINGS)
+    state = expired(after("-"), 1000, SETTINGS)
     assert (state.verdict, state.since) == (Verdict.UNKNOWN, 0)
-    assert step(state, FAILED, 1001, SETTINGS).verdict is Verdict.UNKNOWN
+    assert fast_step(state, FAILED, 1001, SETTINGS).verdict is Verdict.UNKNOWN
 
 
 def test_an_unprobed_target_is_up_for_ever() -> None:
-    state = unprobed_state(5)
-    assert health(state) is Health.UP
+    state = fresh(5, settings=ProbeSettings(check=Check.NONE))
+    assert state.assessment.label == "up"
     assert state.since == 5
-    assert lapse(state, 1e9, ProbeSettings(check=Check.NONE)) is state
+    assert expired(state, 1e9, ProbeSettings(check=Check.NONE)) is state
 
 
 @pytest.mark.parametrize(
     ("history", "reload", "expected"),
     [
-        ("", False, Health.UNKNOWN),
-        ("", True, Health.PENDING),
-        ("-", True, Health.PENDING),
-        (".", True, Health.PENDING),
-        ("+", True, Health.UP),
-        ("--", True, Health.DOWN),
-        ("--", False, Health.DOWN),
-        ("+", False, Health.UP),
+        ("", False, "unknown"),
+        ("", True, "pending"),
+        ("-", True, "pending"),
+        (".", True, "pending"),
+        ("+", True, "up"),
+        ("--", True, "down"),
+        ("--", False, "down"),
+        ("+", False, "up"),
     ],
 )
-def test_health(history: str, reload: bool, expected: Health) -> None:
-    assert health(after(history, reload=reload)) is expected
+def test_health(history: str, reload: bool, expected: str) -> None:
+    assert after(history, reload=reload).assessment.label == expected
 
 
 def test_pending_ends_with_the_first_verdict() -> None:
-    lapsed = lapse(after("--", reload=True), 1000, SETTINGS)
-    assert health(lapsed) is Health.UNKNOWN
+    lapsed = expired(after("--", reload=True), 1000, SETTINGS)
+    assert lapsed.assessment.label == "unknown"
 
 
 @given(
@@ -201,10 +194,10 @@ def test_pending_ends_with_the_first_verdict() -> None:
 )
 def test_verdicts_change_only_after_enough_in_a_row(history: str, fall: int, rise: int) -> None:
     settings = ProbeSettings(fall=fall, rise=rise)
-    state = new_state(0)
+    state = fresh(0)
     seen = ""
     for now, letter in enumerate(history, start=1):
-        new = step(state, LETTERS[letter], now, settings)
+        new = fast_step(state, LETTERS[letter], now, settings)
         seen += letter.replace(".", "")
         if new.verdict is not state.verdict:
             assert new.since == now
@@ -214,7 +207,7 @@ def test_verdicts_change_only_after_enough_in_a_row(history: str, fall: int, ris
                 assert seen.endswith("+" * (1 if state.verdict is Verdict.UNKNOWN else rise))
         else:
             assert new.since == state.since
-        assert 0 in (new.successes, new.failures)
+        assert 0 in (new.fast.successes, new.fast.failures)
         state = new
     if seen.endswith("-" * fall):
         assert state.verdict is Verdict.DOWN
@@ -236,22 +229,22 @@ def certificates(**fitting: bool) -> ProbeResult:
 
 def test_a_certificate_counts_for_each_host_alone() -> None:
     required = ProbeSettings(dane=Dane.REQUIRE)
-    state = step(new_state(0.0), certificates(mx1=True, mx2=False), 1.0, required)
-    assert (state.verdict, sorted(state.unfit)) == (Verdict.UP, [])
+    state = fast_step(fresh(0.0), certificates(mx1=True, mx2=False), 1.0, required)
+    assert (state.verdict, sorted(state.assessment.invalid_for)) == (Verdict.UP, [])
     # A certificate mismatch is confirmed at the fast interval, like any other state change.
-    assert next_interval_seconds(state, required) == 0.5
-    state = step(state, certificates(mx1=True, mx2=False), 2.0, required)
-    assert (state.verdict, sorted(state.unfit)) == (Verdict.UP, ["mx2"])
-    assert next_interval_seconds(state, required) == 3.0
+    assert next_seconds(state, CheckKind.FAST, required) == 0.5
+    state = fast_step(state, certificates(mx1=True, mx2=False), 2.0, required)
+    assert (state.verdict, sorted(state.assessment.invalid_for)) == (Verdict.UP, ["mx2"])
+    assert next_seconds(state, CheckKind.FAST, required) == 3.0
     # A result that omits a host changes nothing for it. The host then needs `rise` matches in a
     # row.
     outs = []
     for fits in ("mx1", "mx2", "mx2", "mx2"):
-        state = step(state, certificates(**{fits: True}), 3.0, required)
-        outs.append(len(state.unfit))
+        state = fast_step(state, certificates(**{fits: True}), 3.0, required)
+        outs.append(len(state.assessment.invalid_for))
     assert outs == [1, 1, 1, 0]
-    state = step(state, certificates(mx2=False), 4.0, required)
-    state = step(state, certificates(mx2=False), 4.0, required)
-    assert state.unfit == {"mx2"}
-    assert not lapse(state, 1000.0, required).unfit
-    assert not step(state, certificates(mx2=False), 5.0, SETTINGS).unfit
+    state = fast_step(state, certificates(mx2=False), 4.0, required)
+    state = fast_step(state, certificates(mx2=False), 4.0, required)
+    assert state.assessment.invalid_for == {"mx2"}
+    assert not expired(state, 1000.0, required).assessment.invalid_for
+    assert not fast_step(state, certificates(mx2=False), 5.0, SETTINGS).assessment.invalid_for

@@ -16,7 +16,7 @@ UNJUDGED = (Reason.INCONCLUSIVE, Caution.INCONCLUSIVE)
 
 def judged(result, settings=FULL, refused_before=BOTH, check=Check.EHLO):
     outcome = judge_transaction(result, settings, check, refused_before)
-    return outcome.result.reason, outcome.caution
+    return outcome.reason, outcome.warning and outcome.warning.caution
 
 
 @pytest.mark.parametrize(

@@ -1,48 +1,37 @@
-from dataclasses import replace
+"""Tests when a server votes in a cluster, and when it asks the others to check a target."""
 
 import pytest
+from support.worlds.assessments import fast_state, fresh
 
-from rrdns.health.state import TargetState, new_state, unprobed_state
-from rrdns.health.votes import is_doubted, is_news, vote
-from rrdns.model.targets import (
-    Check,
-    ProbeResult,
-    Reason,
-    TargetKey,
-    Verdict,
-)
+from rrdns.model.targets import Check, ProbeResult, ProbeSettings, Reason, Verdict
 
 UP, DOWN, UNKNOWN = Verdict.UP, Verdict.DOWN, Verdict.UNKNOWN
 OK, REFUSED, LOCAL = (
     ProbeResult(reason) for reason in (Reason.OK, Reason.UNREACHABLE, Reason.LOCAL)
 )
-ONE, TWO = (TargetKey(f"192.0.2.{number}", 25, Check.EHLO) for number in (1, 2))
 
 
 @pytest.mark.parametrize(
     ("state", "cast"),
     [
-        (TargetState(UP, 0.0, last=OK), UP),
-        (TargetState(DOWN, 0.0, last=REFUSED), DOWN),
+        (fast_state(UP, 0.0, last=OK), UP),
+        (fast_state(DOWN, 0.0, last=REFUSED), DOWN),
         # A single failed check changes neither the state nor the vote.
-        (TargetState(UP, 0.0, last=REFUSED), UP),
-        (new_state(0.0), None),
-        (TargetState(UNKNOWN, 0.0, last=REFUSED), None),
+        (fast_state(UP, 0.0, last=REFUSED), UP),
+        (fresh(0.0), None),
+        (fast_state(UNKNOWN, 0.0, last=REFUSED), None),
         # The server abstains on a state restored after a restart, and on a target that is never
         # checked.
-        (TargetState(DOWN, 0.0), None),
-        (unprobed_state(0.0), None),
-        (TargetState(DOWN, 0.0, last=LOCAL), None),
+        (fast_state(DOWN, 0.0), None),
+        (fresh(settings=ProbeSettings(check=Check.NONE)), None),
+        (fast_state(DOWN, 0.0, last=LOCAL), None),
     ],
 )
-def test_only_own_check_results_are_votes(state: TargetState, cast: Verdict | None) -> None:
-    assert vote(state) is cast
+def test_only_own_check_results_are_votes(state, cast):
+    assert state.assessment.vote is cast
 
 
-def test_a_first_failure_and_another_vote_are_news() -> None:
-    well, doubted = TargetState(UP, 0.0, last=OK), TargetState(UP, 0.0, failures=1, last=REFUSED)
-    twice, dead = replace(doubted, failures=2), TargetState(DOWN, 0.0, failures=3, last=REFUSED)
-    assert [is_doubted(state) for state in (well, doubted, dead)] == [False, True, False]
-    assert is_news(well, doubted)
-    assert not is_news(doubted, twice)
-    assert is_news(twice, dead)
+def test_a_first_failure_raises_doubt():
+    well, doubted = fast_state(UP, last=OK), fast_state(UP, failures=1, last=REFUSED)
+    dead = fast_state(DOWN, failures=3, last=REFUSED)
+    assert [state.is_doubted for state in (well, doubted, dead)] == [False, True, False]

@@ -2,28 +2,27 @@
 
 from dataclasses import replace
 
-from rrdns.health.state import new_state, step
-from rrdns.health.watched import REFUSED_HERE, Passed, WatchedTarget, is_probed, watch
-from rrdns.model.targets import Check, ProbeResult, ProbeSettings, Reason, Target, Verdict
+from support.worlds.assessments import fast_step, fresh
+
+from rrdns.health.watched import REFUSED_HERE, Passed, WatchedTarget
+from rrdns.model.targets import (
+    Check,
+    ProbeResult,
+    ProbeSettings,
+    Reason,
+    Target,
+    Verdict,
+)
 
 SETTINGS = ProbeSettings(check=Check.TCP, connect_timeout_seconds=2.0, interval_seconds=1.0)
 HOLDS = 5.0
 
 
 def up(now: float) -> WatchedTarget:
-    watched = watch(Target("192.0.2.1", SETTINGS), "words", new_state(now - 1), now - 1)
-    watched.state = step(watched.state, ProbeResult(Reason.OK), now, SETTINGS)
+    watched = WatchedTarget(Target("192.0.2.1", SETTINGS), "words", fresh(now - 1), now - 1)
+    watched.state = fast_step(watched.state, ProbeResult(Reason.OK), now, SETTINGS)
     watched.quiet_since = now
     return watched
-
-
-def test_a_verdict_expires_when_it_is_too_old() -> None:
-    watched = up(100)
-    assert watched.lapsed(100 + HOLDS) is None
-    lapsed = watched.lapsed(100.1 + HOLDS)
-    assert lapsed is not None
-    assert (lapsed.verdict, lapsed.since) == (Verdict.UNKNOWN, 100.1 + HOLDS)
-    assert watch(watched.target, "", new_state(0), 0).lapsed(1000) is None
 
 
 def test_stuck_and_hung() -> None:
@@ -32,10 +31,12 @@ def test_stuck_and_hung() -> None:
     assert watched.is_stuck(100.1 + HOLDS)
     assert not watched.is_hung(HOLDS + 5)
     assert watched.is_hung(HOLDS + 5.1)
-    unprobed = watch(
-        Target("192.0.2.1", replace(SETTINGS, check=Check.NONE)), "", new_state(0, True), 0
+    unprobed = WatchedTarget(
+        Target("192.0.2.1", replace(SETTINGS, check=Check.NONE)),
+        "",
+        fresh(0, True, replace(SETTINGS, check=Check.NONE)),
+        0,
     )
-    assert not is_probed(unprobed.target)
     assert unprobed.state.verdict is Verdict.UP
     assert not unprobed.is_stuck(1000)
 
@@ -43,34 +44,34 @@ def test_stuck_and_hung() -> None:
 def test_lateness_excuses_results_but_not_for_ever() -> None:
     watched = up(100)
     assert watched.excuses_lateness(100, is_late=True)
-    assert not watched.is_blind(102)
+    assert not watched.is_starved(102)
     assert watched.excuses_lateness(110, is_late=True)
-    assert watched.is_blind(102.1)
+    assert watched.is_starved(102.1)
     # After ten seconds of stalls, results are no longer discarded, until one arrives without a
     # stall.
     assert not watched.excuses_lateness(110.1, is_late=True)
     assert not watched.excuses_lateness(115, is_late=True)
     assert not watched.excuses_lateness(116, is_late=False)
-    assert not watched.is_blind(200)
+    assert not watched.is_starved(200)
     assert watched.excuses_lateness(117, is_late=True)
 
 
 def test_new_settings_change_for_how_long_a_verdict_holds() -> None:
     watched = up(100)
-    watched.retarget(Target("192.0.2.1", replace(SETTINGS, interval_seconds=2.0)), 100)
-    assert watched.lapsed(103 + HOLDS) is None
-    assert watched.lapsed(103.1 + HOLDS) is not None
+    watched.target = Target("192.0.2.1", replace(SETTINGS, interval_seconds=2.0))
+    assert not watched.is_stuck(103 + HOLDS)
+    assert watched.is_stuck(103.1 + HOLDS)
 
 
 def test_a_stall_is_excused_and_nothing_lies_in_the_future() -> None:
     watched = up(100)
     watched.excuse(50, 151)
-    assert (watched.quiet_since, watched.state.renewed_at) == (150, 150)
+    assert (watched.quiet_since, watched.state.fast.renewed_at) == (150, 150)
     watched.excuse(50, 160)
-    assert (watched.quiet_since, watched.state.renewed_at) == (160, 160)
-    unknown = watch(watched.target, "", new_state(100), 100)
+    assert (watched.quiet_since, watched.state.fast.renewed_at) == (160, 160)
+    unknown = WatchedTarget(watched.target, "", fresh(100), 100)
     unknown.excuse(50, 151)
-    assert (unknown.quiet_since, unknown.state.renewed_at) == (150, None)
+    assert (unknown.quiet_since, unknown.state.fast.renewed_at) == (150, None)
 
 
 def test_the_log_names_a_target_and_its_users() -> None:

@@ -2,16 +2,17 @@
 
 from dataclasses import replace
 
+from support.worlds.assessments import Assessed
 from support.worlds.snapshots import host, member
 
 from rrdns.model.hosts import Choice, Selection, tlsa_text
 from rrdns.model.rrtypes import AAAA, A
-from rrdns.model.targets import Family, Health
+from rrdns.model.targets import Family
 
 HOST = host("mx.test.", "192.0.2.1", "2001:db8::1", "192.0.2.2")
-ONE, OTHER = (Choice(each, Health.UP, True, "healthy") for each in HOST.considered(Family.IPV4))
-OUT = Choice(OTHER.member, Health.DOWN, False, "down")
-STAND_IN = Choice(member("other", "192.0.2.9"), Health.UP, True, "healthy")
+ONE, OTHER = (Choice(each, Assessed.UP, True, "healthy") for each in HOST.considered(Family.IPV4))
+OUT = Choice(OTHER.member, Assessed.DOWN, False, "down")
+STAND_IN = Choice(member("other", "192.0.2.9"), Assessed.UP, True, "healthy")
 
 
 def test_members_of_a_family_keep_their_order() -> None:

@@ -26,8 +26,3 @@ def test_probes_go_to_the_address_unless_there_is_another_for_them() -> None:
 
 def test_only_ok_passes() -> None:
     assert [reason for reason in Reason if ProbeResult(reason).ok] == [Reason.OK]
-
-
-def test_a_measured_result_keeps_all_other_fields():
-    result = ProbeResult(Reason.BUSY, "mail", 451, "later", verified=(("mx1", True),))
-    assert result.measured({"mail": 0.5}, None) == replace(result, seconds={"mail": 0.5})

@@ -1,6 +1,7 @@
 """The derived properties of zone contents and SOA records."""
 
 import pytest
+from support.worlds.assessments import Assessed
 from support.worlds.snapshots import contents, host, member, snapshot, soa
 
 from rrdns.model.endpoints import Endpoint
@@ -10,7 +11,6 @@ from rrdns.model.rrtypes import AAAA, A
 from rrdns.model.targets import (
     Check,
     Family,
-    Health,
     ProbeResult,
     ProbeSettings,
     Reason,
@@ -48,7 +48,7 @@ def test_a_selection_lists_the_selected_addresses() -> None:
     selection = Selection(
         host("mx1.test."),
         Family.IPV4,
-        (Choice(one, Health.DOWN, False, "down"), Choice(two, Health.UP, True, "healthy")),
+        (Choice(one, Assessed.DOWN, False, "down"), Choice(two, Assessed.UP, True, "healthy")),
         failopen=False,
         degraded=False,
     )

@@ -6,7 +6,22 @@ from contextlib import asynccontextmanager
 
 import pytest
 
-from rrdns.prober.agent_check import AgentReport, AgentState, parse_reply, query_agent
+from rrdns.model.targets import AgentSettings, Caution, ProbeSettings, Reason, Target
+from rrdns.prober.agent_check import check_agent
+
+REASONS = {
+    "up": Reason.OK,
+    "down": Reason.AGENT_DOWN,
+    "drain": Reason.AGENT_DRAIN,
+    "unchanged": Reason.INCONCLUSIVE,
+}
+
+
+async def ask(port, seconds=60, source=None):
+    """Return the result of an agent check, and the last line of its transcript."""
+    settings = ProbeSettings(agent=AgentSettings(port, None, seconds), source_ipv4=source)
+    transcript = []
+    return await check_agent(Target("127.0.0.1", settings), transcript), transcript[-1].text
 
 
 @pytest.mark.parametrize(
@@ -30,10 +45,11 @@ from rrdns.prober.agent_check import AgentReport, AgentState, parse_reply, query
         (b"down # " + b"x" * 999, "down", "x" * 197 + "..."),
     ],
 )
-def test_reply_is_parsed(reply, state, reason):
-    report = parse_reply(reply)
-    assert (report.state, report.reason) == (state, reason)
-    assert report.line.isprintable()
+async def test_reply_is_parsed(reply, state, reason):
+    async with agent(reply) as port:
+        result, line = await ask(port)
+    assert (result.reason, result.text, result.warning) == (REASONS[state], reason, None)
+    assert line.isprintable()
 
 
 @asynccontextmanager
@@ -58,10 +74,8 @@ async def agent(reply, *, closes=True, clients=None):
 async def test_reply_ends_with_the_line_or_the_connection(reply, closes):
     clients = []
     async with agent(reply, closes=closes, clients=clients) as port:
-        report = await query_agent(
-            "127.0.0.1", port, timeout_seconds=60, source_address="127.0.0.9"
-        )
-    assert report == AgentReport(AgentState.DOWN, "full", "down # full")
+        result, line = await ask(port, source="127.0.0.9")
+    assert (result.reason, result.text, line) == (Reason.AGENT_DOWN, "full", "down # full")
     assert clients == ["127.0.0.9"]
 
 
@@ -75,12 +89,14 @@ async def test_reply_ends_with_the_line_or_the_connection(reply, closes):
 )
 async def test_unusable_reply_says_nothing_about_the_node(reply, closes, seconds, reason):
     async with agent(reply, closes=closes) as port:
-        report = await query_agent("127.0.0.1", port, timeout_seconds=seconds)
-    assert report == AgentReport(AgentState.UNREACHABLE, reason)
+        result, _ = await ask(port, seconds)
+    assert result.reason is Reason.INCONCLUSIVE
+    assert result.warning == (Caution.AGENT_UNREACHABLE, f"port {port}: {reason}")
 
 
 async def test_closed_port_is_unreachable():
     with socket.socket() as reserved:
         reserved.bind(("127.0.0.1", 0))
-        report = await query_agent(*reserved.getsockname())
-    assert report == AgentReport(AgentState.UNREACHABLE, "Connection refused")
+        result, _ = await ask(reserved.getsockname()[1])
+    assert (result.reason, result.text) == (Reason.INCONCLUSIVE, "Connection refused")
+    assert result.warning.caution is Caution.AGENT_UNREACHABLE

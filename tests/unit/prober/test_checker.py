@@ -5,14 +5,11 @@ import itertools
 import logging
 import socket
 from collections.abc import Iterator
-from types import SimpleNamespace
 
 import pytest
 from support.stages.service import Peers
 from support.waiting import until
 
-from rrdns.health.conditions import ORDINARY, ConditionTracker
-from rrdns.health.state import new_state
 from rrdns.model.targets import ProbeSettings, Target, Verdict
 from rrdns.prober.checker import Checker
 from rrdns.prober.messages import Channel, Report, Watch
@@ -38,7 +35,7 @@ async def test_it_checks_reports_changes_and_ends_with_the_server() -> None:
     for end, sock in zip((ours, checker.channel), socket.socketpair(), strict=True):
         await loop.create_unix_connection(lambda end=end: end, sock=sock)  # type: ignore[misc]
     work = asyncio.create_task(checker.work())
-    ours.send(Watch((target,), {target.key: "server1/primary"}, False, 5, level=logging.INFO))
+    ours.send(Watch((target,), {target.key: "server1/primary"}, 5, level=logging.INFO))
 
     def tell_up() -> list[Report]:
         found = [each for each in reports if target.key in each.states]
@@ -52,22 +49,11 @@ async def test_it_checks_reports_changes_and_ends_with_the_server() -> None:
     assert "event=target_state" in line
     assert "server1/primary" in line
     # A removed target is no longer reported.
-    ours.send(Watch((), {}, True, 5, level=logging.ERROR))
+    ours.send(Watch((), {}, 5, level=logging.ERROR))
     await until(lambda: not checker._scheduler.states)
     ours.close()
     await asyncio.wait_for(work, 60)
     peers.close()
-
-
-async def test_it_gives_way_to_a_publish_but_not_for_each_of_many_changes(monkeypatch):
-    checker, pauses, times = Checker(), [], iter([10.0, 10.01, 10.05, 10.2])
-    clock = SimpleNamespace(monotonic=lambda: next(times), sleep=pauses.append)
-    monkeypatch.setattr("rrdns.prober.checker.time", clock)
-    counts = []
-    for _ in range(4):
-        checker._report_change(Target("127.0.4.33", ProbeSettings()).key, new_state(1.0))
-        counts.append(len(pauses))
-    assert counts == [1, 1, 1, 2]
 
 
 async def test_isolated_failures_reach_flap_damping():
@@ -83,20 +69,19 @@ async def test_isolated_failures_reach_flap_damping():
 
     server = await asyncio.start_server(node, "127.0.0.1", 0)
     settings = ProbeSettings(port=server.sockets[0].getsockname()[1], interval_seconds=0.05)
-    target, tracker = Target("127.0.0.1", settings), ConditionTracker()
+    target, states = Target("127.0.0.1", settings), []
 
     def take(report):
-        failed = {key for key, _ in report.failures}
-        tracker.observe(report.states, failed, {target.key: settings}, now=0.0)
+        states.extend(report.states.values())
 
     ours, checker = Channel(take, lambda: None), Checker()
     loop = asyncio.get_running_loop()
     for end, sock in zip((ours, checker.channel), socket.socketpair(), strict=True):
         await loop.create_unix_connection(lambda end=end: end, sock=sock)
     work = asyncio.create_task(checker.work())
-    ours.send(Watch((target,), {target.key: "server1/primary"}, False, 5, level=logging.INFO))
-    await until(lambda: tracker.conditions.get(target.key, ORDINARY).is_damped, "damping")
-    assert tracker.flaps[target.key].falls == ()
+    ours.send(Watch((target,), {target.key: "server1/primary"}, 5, level=logging.INFO))
+    await until(lambda: states and states[-1].assessment.is_damped, "damping")
+    assert states[-1].flaps.falls == ()
     ours.close()
     await asyncio.wait_for(work, 60)
     server.close()

@@ -9,9 +9,10 @@ from pathlib import Path
 import pytest
 from support.waiting import until
 
+from rrdns.model.targets import CommandSettings, ProbeSettings, Target
 from rrdns.prober import command_check
-from rrdns.prober.command_check import CommandRunner, CommandState, expand_arguments
-from rrdns.prober.spawn import prepare_handshakes
+from rrdns.prober.command_check import CommandRunner, check_command, expand_arguments
+from rrdns.prober.openssl_config import prepare_handshakes
 
 # A shell script that starts a background process, writes its PID to the file $0, and waits for it.
 HANGS = 'sleep 600 & echo $! >"$0.new"; mv "$0.new" "$0"; wait'
@@ -30,53 +31,55 @@ def has_ended(pid):
 
 
 @pytest.mark.parametrize(
-    ("script", "state", "reason", "exit_code"),
+    ("script", "reason", "caution", "text"),
     [
-        ("echo 'QUEUE OK | size=1'; echo more", "ok", "QUEUE OK", 0),
-        ("echo slow; exit 1", "warning", "slow", 1),
-        (r"echo noise >&2; printf 'full\033[2J'; exit 2", "critical", "full?[2J", 2),
-        ("echo broken >&2; exit 2", "critical", "broken", 2),
-        ("echo usage; exit 3", "unknown", "exit code 3: usage", 3),
-        ("exit 127", "unknown", "exit code 127", 127),
-        ("kill -KILL $$", "unknown", "killed by signal 9", None),
+        ("echo 'QUEUE OK | size=1'; echo more", "ok", None, "QUEUE OK"),
+        ("echo slow; exit 1", "ok", "command_warning", "slow"),
+        (r"echo noise >&2; printf 'full\033[2J'; exit 2", "command_failed", None, "full?[2J"),
+        ("echo broken >&2; exit 2", "command_failed", None, "broken"),
+        ("echo usage; exit 3", "inconclusive", "inconclusive", "exit code 3: usage"),
+        ("exit 127", "inconclusive", "inconclusive", "exit code 127"),
+        ("kill -KILL $$", "inconclusive", "inconclusive", "killed by signal 9"),
     ],
 )
-async def test_exit_code_decides(script, state, reason, exit_code):
-    result = await run(script)
-    assert (result.state, result.reason, result.exit_code) == (state, reason, exit_code)
+async def test_exit_code_decides(script, reason, caution, text):
+    settings = ProbeSettings(command=CommandSettings(("sh", "-c", script), None, 60))
+    result = await check_command(Target("192.0.2.1", settings), CommandRunner())
+    assert (result.reason, result.text) == (reason, text)
+    assert result.warning == (caution and (caution, text))
 
 
 async def test_missing_program_is_unknown_and_leaks_nothing(tmp_path):
     runner, descriptors = CommandRunner(1), len(list(Path("/proc/self/fd").iterdir()))
-    result = await runner.run([f"{tmp_path}/x"])
-    assert result.state is CommandState.UNKNOWN
+    result = await runner.run([f"{tmp_path}/x"], timeout_seconds=60)
+    assert result.exit_code is None
     assert result.reason == f"cannot run {tmp_path}/x: No such file or directory"
-    assert (await runner.run(["echo", "\0"])).state is CommandState.UNKNOWN
-    assert (await runner.run(["true"])).state is CommandState.OK
+    assert (await runner.run(["echo", "\0"], timeout_seconds=60)).exit_code is None
+    assert (await runner.run(["true"], timeout_seconds=60)).exit_code == 0
     assert len(list(Path("/proc/self/fd").iterdir())) == descriptors
 
 
 async def test_values_arrive_as_single_arguments():
     values = {"node": "a b; $(false) {address}", "address": "::1"}
     words = expand_arguments(["printf", r"%s\n", "{node}", "[{address}]", "{other} {}"], values)
-    result = await CommandRunner().run(words)
+    result = await CommandRunner().run(words, timeout_seconds=60)
     assert result.output == ("a b; $(false) {address}", "[::1]", "{other} {}")
 
 
 async def test_output_is_bounded():
     result = await run("yes | head -c 300000; exit 2")
-    assert (result.state, result.output) == (CommandState.CRITICAL, ("y",) * 20)
+    assert (result.exit_code, result.output) == (2, ("y",) * 20)
 
 
 async def test_timeout_kills_the_process_group():
     result = await run("sleep 600 & echo $!; wait", seconds=1)
-    assert (result.state, result.reason) == (CommandState.UNKNOWN, "timed out after 1 s")
+    assert (result.exit_code, result.reason) == (None, "timed out after 1 s")
     await until(lambda: all(map(has_ended, result.output)))
 
 
 async def test_background_process_neither_delays_the_result_nor_survives():
     result = await run("sleep 600 & echo $!; exit 2")
-    assert result.state is CommandState.CRITICAL
+    assert result.exit_code == 2
     await until(lambda: has_ended(result.reason))
 
 
@@ -88,7 +91,7 @@ async def test_number_is_bounded_and_cancelling_frees_the_slot(tmp_path, monkeyp
         patch.setattr(command_check, "_SLOT_TIMEOUT_SECONDS", 0.1)
         assert (await run("true", runner=runner)).reason.startswith("not started")
     first.cancel()
-    assert (await run("true", runner=runner)).state is CommandState.OK
+    assert (await run("true", runner=runner)).exit_code == 0
     await until(lambda: has_ended(pid_file.read_text()))
 
 

@@ -11,8 +11,8 @@ from typing import Any
 
 import pytest
 from support.waiting import until
+from support.worlds.assessments import fast_state, fast_step, fresh
 
-from rrdns.health.state import CertificateMatches, TargetState, new_state, step
 from rrdns.model.targets import (
     ProbeResult,
     ProbeSettings,
@@ -28,8 +28,8 @@ TARGET = Target("192.0.2.1", ProbeSettings(), "mx1.example.com")
 RESULT = ProbeResult(
     Reason.TLS, "tls", 220, "no", {"connect": 0.1}, TlsSession("TLSv1.3", "X", ("a",), 1.5)
 )
-STATE = step(new_state(1.0), RESULT, 2.0, TARGET.settings)
-WATCH = Watch((TARGET,), {TARGET.key: "server1/primary"}, True, 5, {TARGET.key: STATE}, None, 20)
+STATE = fast_step(fresh(1.0), RESULT, 2.0, TARGET.settings)
+WATCH = Watch((TARGET,), {TARGET.key: "server1/primary"}, 5, {TARGET.key: STATE}, None, 20)
 REPORT = Report(
     {TARGET.key: STATE},
     {(TARGET.key, Reason.TLS): 1},
@@ -61,7 +61,7 @@ async def test_messages_arrive_whole_and_in_order() -> None:
     ends = Ends()
     assert not ends.ours.is_clear
     await ends.connect()
-    large = Watch(tuple(Target(f"192.0.2.{n}", ProbeSettings()) for n in range(9999)), {}, False, 1)
+    large = Watch(tuple(Target(f"192.0.2.{n}", ProbeSettings()) for n in range(9999)), {}, 1)
     sent: list[Watch | Report] = [WATCH, large, REPORT]
     for message in sent:
         ends.ours.send(message)
@@ -76,11 +76,10 @@ async def test_messages_arrive_whole_and_in_order() -> None:
 
 def test_every_field_of_a_state_arrives_with_its_type() -> None:
     result = replace(RESULT, tlsa=(TlsaRecords("mx1.example.com", (b"\3\1\1",)),))
-    full = TargetState(
-        Verdict.DOWN, 1.0, 2, 3, result, 4.0, True, 5.0, {"mx1": CertificateMatches(1, 2, True)}
-    )
+    full = fast_state(Verdict.DOWN, 1.0, failures=3, failure=result, last=result, last_at=4.0)
+    full = replace(full, certificates={"mx1": full.fast}, override=Verdict.UP)
     other = TARGET.key._replace(port=587)
-    sent = replace(REPORT, states={TARGET.key: full, other: new_state(1.0)})
+    sent = replace(REPORT, states={TARGET.key: full, other: fresh(1.0)})
     written, got = bytearray(), []
     channel = Channel(got.append, list)
     channel._transport = SimpleNamespace(write=written.extend)

@@ -7,8 +7,9 @@ from dataclasses import replace
 
 import pytest
 from support.stages.scheduler import SETTINGS, VIRTUAL_TIME, Stage, now, target
+from support.worlds.assessments import Assessed
 
-from rrdns.model.targets import Check, Health, TargetKey
+from rrdns.model.targets import Check, TargetKey
 from rrdns.prober.pacer import Pacer, Run
 
 
@@ -153,10 +154,10 @@ async def test_a_thousand_targets() -> None:
     many = [target(f"10.0.{number // 250}.{number % 250}") for number in range(1000)]
     async with Stage(*many) as stage:
         await stage.first_round()
-        assert set(stage.scheduler.healths().values()) == {Health.UP}
+        assert set(stage.scheduler.healths().values()) == {Assessed.UP}
         stage.peers.modes = {one.address: "refused" for one in many}
         await asyncio.sleep(4)
-        assert set(stage.scheduler.healths().values()) == {Health.DOWN}
+        assert set(stage.scheduler.healths().values()) == {Assessed.DOWN}
         assert len(stage.scheduler.failures) == len(many)
         stage.set(many[:100], reload=True)
         assert len(stage.scheduler.failures) == 100

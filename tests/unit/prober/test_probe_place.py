@@ -11,7 +11,7 @@ from aiosmtpd.smtp import SMTP
 from support.smtp.peers import GOOD, PATIENT, outcome, peer, probe_peer, script, target
 
 from rrdns.model.targets import Reason
-from rrdns.prober.hostname import full_host_name, is_full_name
+from rrdns.prober.helo_name import full_host_name, is_full_name
 from rrdns.prober.probe import probe, reason_of
 
 

@@ -3,9 +3,10 @@
 import asyncio
 from contextlib import suppress
 
+from support.stages.scheduler import health_labels
 from support.waiting import until
 
-from rrdns.model.targets import Check, Health, ProbeSettings, Target, TargetKey, Verdict
+from rrdns.model.targets import Check, ProbeSettings, Target, TargetKey, Verdict
 from rrdns.prober.probe import probe
 from rrdns.prober.scheduler import Scheduler
 
@@ -27,15 +28,15 @@ async def test_real_probes_of_a_peer_that_dies_and_returns() -> None:
     )
     peer = Target("127.0.0.1", settings)
     key = TargetKey("127.0.0.1", port, Check.EHLO)
-    scheduler.set_targets([peer], added_by_reload=False)
+    scheduler.set_targets([peer])
     try:
         await until(lambda: scheduler.states[key].verdict is Verdict.UP)
-        assert scheduler.healths() == {key: Health.UP}
+        assert health_labels(scheduler) == {key: "up"}
         server.close()
         await server.wait_closed()
-        await until(lambda: scheduler.healths()[key] is Health.DOWN)
+        await until(lambda: health_labels(scheduler)[key] == "down")
         server = await asyncio.start_server(greet, "127.0.0.1", port)
-        await until(lambda: scheduler.healths()[key] is Health.UP)
+        await until(lambda: health_labels(scheduler)[key] == "up")
     finally:
         await scheduler.close()
         server.close()

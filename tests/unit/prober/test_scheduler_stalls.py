@@ -5,10 +5,19 @@ import logging
 from dataclasses import replace
 
 import pytest
-from support.stages.scheduler import ADDRESS, SETTINGS, VIRTUAL_TIME, Stage, now, stall, target
+from support.stages.scheduler import (
+    ADDRESS,
+    SETTINGS,
+    VIRTUAL_TIME,
+    Stage,
+    health_labels,
+    now,
+    stall,
+    target,
+)
 
-from rrdns.health.state import lapse_seconds
-from rrdns.model.targets import Health, ProbeResult, Reason, Target, Verdict
+from rrdns.health.check_state import valid_seconds
+from rrdns.model.targets import ProbeResult, Reason, Target, Verdict
 
 
 @pytest.fixture
@@ -65,13 +74,13 @@ async def test_which_failures_a_stall_discards(result: ProbeResult, void: bool) 
             await asyncio.sleep(0.01)
         stall(5)
         await asyncio.sleep(0.2)
-        down = [at for at, found in stage.scheduler.healths().items() if found is Health.DOWN]
+        down = [at for at, found in health_labels(stage.scheduler).items() if found == "down"]
         assert (len(down) == 0) is void
         assert (stage.scheduler.voided == 0) is not void
         assert sum(stage.scheduler.failures.values()) == len(down)
         # Failures of probes that start after the stall count normally.
         await asyncio.sleep(10)
-        assert set(stage.scheduler.healths().values()) == {Health.DOWN}
+        assert set(health_labels(stage.scheduler).values()) == {"down"}
 
 
 @pytest.mark.parametrize(("seconds", "void"), [(3.0, True), (7.0, False)])
@@ -79,26 +88,26 @@ async def test_running_probes_are_excused_for_the_length_of_the_stall(
     seconds: float, void: bool
 ) -> None:
     async with Stage(target(settings=ONCE)) as stage:
-        await stage.until(Health.UP)
+        await stage.until("up")
         answer_after(stage, 5.0 + seconds, TIMEOUT)
         await under_way(stage)
         stall(5)
         # Wait until the probe has timed out.
         await asyncio.sleep(seconds + 0.5)
         assert stage.scheduler.voided == int(void)
-        assert stage.health() is (Health.UP if void else Health.DOWN)
+        assert stage.health() == ("up" if void else "down")
 
 
 async def test_successes_count_however_late() -> None:
     async with Stage(target(settings=replace(ONCE, rise=1))) as stage:
         stage.peers.modes[ADDRESS] = "refused"
-        await stage.until(Health.DOWN)
+        await stage.until("down")
         answer_after(stage, 1.0, ProbeResult(Reason.OK))
         await under_way(stage)
         await asyncio.sleep(0.5)
         stall(5)
         await asyncio.sleep(0.01)
-        assert stage.health() is Health.UP
+        assert stage.health() == "up"
         assert stage.scheduler.voided == 0
 
 
@@ -106,7 +115,7 @@ async def test_a_deadline_before_the_next_beat_is_excused_too() -> None:
     """A timeout that fires after a stall, but before the heartbeat detects it, is discarded."""
 
     async with Stage(target(settings=ONCE)) as stage:
-        await stage.until(Health.UP)
+        await stage.until("up")
         for moment in range(1, 61):
             answer_after(stage, 10, TIMEOUT)
             await under_way(stage)
@@ -119,7 +128,7 @@ async def test_a_deadline_before_the_next_beat_is_excused_too() -> None:
             await asyncio.sleep(5)
         assert stage.scheduler.voided == 60
         assert stage.scheduler.failures == {}
-        assert stage.health() is Health.UP
+        assert stage.health() == "up"
 
 
 async def test_void_probes_are_reported_in_one_line(caplog: pytest.LogCaptureFixture) -> None:
@@ -144,28 +153,28 @@ async def test_void_probes_are_reported_in_one_line(caplog: pytest.LogCaptureFix
 async def test_a_stall_ages_no_verdict() -> None:
     async with Stage(target(), target("192.0.2.2")) as stage:
         stage.peers.modes[ADDRESS] = "silent"
-        await stage.until(Health.DOWN)
+        await stage.until("down")
         await asyncio.sleep(10)
         for _ in range(3):
-            stall(lapse_seconds(SETTINGS) * 2)
+            stall(valid_seconds(SETTINGS) * 2)
             # A stall must not expire the states: a dead node would return to DNS only because it
             # was not probed.
             for _ in range(400):
-                assert stage.health() is Health.DOWN
-                assert stage.health("192.0.2.2") is Health.UP
+                assert stage.health() == "down"
+                assert stage.health("192.0.2.2") == "up"
                 assert not stage.scheduler.stuck
                 await asyncio.sleep(0.01)
         assert "has stopped" not in " ".join(stage.scheduler.troubles())
         # After the stalls, a state without new results expires normally.
         stage.peers.modes["192.0.2.2"] = "local"
-        await stage.until(Health.UNKNOWN, lapse_seconds(SETTINGS) + 5, "192.0.2.2")
+        await stage.until("unknown", valid_seconds(SETTINGS) + 5, "192.0.2.2")
 
 
 async def test_a_hung_probe_is_given_up_and_started_again(caplog: pytest.LogCaptureFixture) -> None:
     async with Stage() as stage:
-        await stage.until(Health.UP)
+        await stage.until("up")
         stage.peers.modes[ADDRESS] = "hung"
-        await stage.until(Health.UNKNOWN, 60)
+        await stage.until("unknown", 60)
         assert list(stage.scheduler.stuck) == [target().key]
         await asyncio.sleep(10)
         assert len([r for r in caplog.records if "event=probe_hung" in r.message]) == 1
@@ -173,7 +182,7 @@ async def test_a_hung_probe_is_given_up_and_started_again(caplog: pytest.LogCapt
         # The restarted probe hangs too, so the target is still reported as stuck.
         assert list(stage.scheduler.stuck) == [target().key]
         stage.peers.modes[ADDRESS] = "ok"
-        await stage.until(Health.UP, 45)
+        await stage.until("up", 45)
         await asyncio.sleep(1.1)
         assert not stage.scheduler.stuck
     [hung] = [record for record in caplog.records if "event=probe_hung" in record.message][:1]
@@ -188,16 +197,16 @@ async def test_a_target_whose_probes_die_is_stuck(
         await stage.first_round()
         stage.peers.modes[ADDRESS] = mode
         stage.peers.modes["192.0.2.2"] = "refused"
-        await asyncio.sleep(lapse_seconds(SETTINGS) + 5)
+        await asyncio.sleep(valid_seconds(SETTINGS) + 5)
         # Only the target without results is stuck; a node that refuses connections is simply down.
         assert list(stage.scheduler.stuck) == [target().key]
-        assert stage.health() is Health.UNKNOWN
-        assert stage.health("192.0.2.2") is Health.DOWN
+        assert stage.health() == "unknown"
+        assert stage.health("192.0.2.2") == "down"
         assert len(stage.peers.starts_of(ADDRESS)) > 10
         stage.peers.modes[ADDRESS] = "ok"
         await asyncio.sleep(5)
         assert not stage.scheduler.stuck
-        assert stage.health() is Health.UP
+        assert stage.health() == "up"
     assert len([r for r in caplog.records if "event=probe_error" in r.message]) > 10
 
 
@@ -210,7 +219,7 @@ async def test_a_local_error_is_not_stuck() -> None:
 
 async def test_a_loop_that_stays_late_ends_in_the_plain_truth() -> None:
     async with Stage() as stage:
-        await stage.until(Health.UP)
+        await stage.until("up")
         answer_after(stage, 0.1, TIMEOUT)
         began, troubles = now(), set[str]()
         while stage.scheduler.states[target().key].verdict is Verdict.UP:

@@ -11,10 +11,9 @@ from dataclasses import replace
 import pytest
 from support.stages.scheduler import ADDRESS, SETTINGS, VIRTUAL_TIME, Stage, now, target
 
-from rrdns.health.state import lapse_seconds
+from rrdns.health.check_state import valid_seconds
 from rrdns.model.targets import (
     Check,
-    Health,
     ProbeResult,
     Reason,
     Target,
@@ -32,7 +31,7 @@ def anyio_backend() -> object:
 async def test_a_dead_checker_lets_its_verdict_lapse(monkeypatch: pytest.MonkeyPatch) -> None:
     async with Stage() as stage:
         stage.peers.modes[ADDRESS] = "refused"
-        await stage.until(Health.DOWN)
+        await stage.until("down")
         await asyncio.sleep(10)
         never = asyncio.Event()
 
@@ -41,31 +40,31 @@ async def test_a_dead_checker_lets_its_verdict_lapse(monkeypatch: pytest.MonkeyP
             raise AssertionError
 
         monkeypatch.setattr(stage.peers, "_result", hang)
-        last = stage.scheduler.states[target().key].renewed_at
+        last = stage.scheduler.states[target().key].fast.renewed_at
         assert last is not None
         stage.changes.clear()
-        await asyncio.sleep(last + lapse_seconds(SETTINGS) - now() - 0.01)
-        assert stage.health() is Health.DOWN
+        await asyncio.sleep(last + valid_seconds(SETTINGS) - now() - 0.01)
+        assert stage.health() == "down"
         assert not stage.scheduler.stuck
         # When the state expires, the target's health, the stuck list and the change callback all
         # reflect that at once.
-        await stage.until(Health.UNKNOWN, 1.1)
+        await stage.until("unknown", 1.1)
         assert stage.scheduler.states[target().key].verdict is Verdict.UNKNOWN
         assert list(stage.scheduler.stuck) == [target().key]
         assert len(stage.changes) == 1
-        assert stage.changes[0] - last - lapse_seconds(SETTINGS) < 1.1
+        assert stage.changes[0] - last - valid_seconds(SETTINGS) < 1.1
 
 
 async def test_a_local_error_ages_to_unknown_and_is_logged_once(
     caplog: pytest.LogCaptureFixture,
 ) -> None:
     async with Stage() as stage:
-        await stage.until(Health.UP)
+        await stage.until("up")
         stage.peers.modes[ADDRESS] = "local"
-        await asyncio.sleep(lapse_seconds(SETTINGS) - 3)
-        assert stage.health() is Health.UP
-        await stage.until(Health.UNKNOWN, 5)
-        assert stage.scheduler.states[target().key].last == ProbeResult(
+        await asyncio.sleep(valid_seconds(SETTINGS) - 3)
+        assert stage.health() == "up"
+        await stage.until("unknown", 5)
+        assert stage.scheduler.states[target().key].fast.last == ProbeResult(
             Reason.LOCAL, "connect", seconds={"quit": 0.01}
         )
         assert stage.scheduler.failures[target().key, Reason.LOCAL] > 5
@@ -74,32 +73,32 @@ async def test_a_local_error_ages_to_unknown_and_is_logged_once(
 
 async def test_a_timeout_while_the_loop_was_late_is_void() -> None:
     async with Stage() as stage:
-        await stage.until(Health.UP)
-        last = stage.scheduler.states[target().key].last
+        await stage.until("up")
+        last = stage.scheduler.states[target().key].fast.last
         stage.peers.modes[ADDRESS] = "late"
         # Wait for less than ten seconds, because after that even results from a stalled loop count.
         await asyncio.sleep(9)
         assert stage.scheduler.voided >= 2
         assert stage.scheduler.failures == {}
         state = stage.scheduler.states[target().key]
-        assert (state.verdict, state.failures) == (Verdict.UP, 0)
-        assert state.last is not None
+        assert (state.verdict, state.fast.failures) == (Verdict.UP, 0)
+        assert state.fast.last is not None
         assert last is not None
-        assert state.last.reason is last.reason
+        assert state.fast.last.reason is last.reason
         # Once the stall is over, timeouts count again.
         stage.peers.modes[ADDRESS] = "silent"
-        await stage.until(Health.DOWN, 8)
+        await stage.until("down", 8)
 
 
 async def test_a_bug_in_a_probe_is_logged_and_probing_goes_on(
     caplog: pytest.LogCaptureFixture,
 ) -> None:
     async with Stage() as stage:
-        await stage.until(Health.UP)
+        await stage.until("up")
         stage.peers.modes[ADDRESS] = "broken"
         await asyncio.sleep(10)
         stage.peers.modes[ADDRESS] = "refused"
-        await stage.until(Health.DOWN, 4)
+        await stage.until("down", 4)
     errors = [record for record in caplog.records if record.levelno == logging.ERROR]
     assert 3 <= len(errors) <= 4
     assert errors[0].message == f"event=probe_error address={ADDRESS} port=25 check=ehlo"
@@ -109,15 +108,13 @@ async def test_a_bug_in_a_probe_is_logged_and_probing_goes_on(
 async def test_logged_events(caplog: pytest.LogCaptureFixture) -> None:
     caplog.set_level(logging.INFO, "rrdns.health")
     async with Stage() as stage:
-        await stage.until(Health.UP)
-        stage.scheduler.set_targets(
-            [target()], added_by_reload=True, used_by={target().key: "server1/primary"}
-        )
+        await stage.until("up")
+        stage.scheduler.set_targets([target()], used_by={target().key: "server1/primary"})
         await asyncio.sleep(10)
         stage.peers.modes[ADDRESS] = "refused"
-        await stage.until(Health.DOWN)
+        await stage.until("down")
         stage.peers.modes[ADDRESS] = "local"
-        await stage.until(Health.UNKNOWN)
+        await stage.until("unknown")
     place = f"address={ADDRESS} port=25 check=ehlo"
     used = f"{place} used_by=server1/primary"
     said = [re.sub(r"_seconds=\d+\.\d+", "_seconds=N", r.message) for r in caplog.records]
@@ -153,7 +150,7 @@ async def test_each_probe_is_logged_for_debugging(caplog: pytest.LogCaptureFixtu
 async def test_the_last_result_has_the_seconds_of_quit() -> None:
     async with Stage() as stage:
         await asyncio.sleep(1)
-        last = stage.scheduler.states[target().key].last
+        last = stage.scheduler.states[target().key].fast.last
         assert last is not None
         assert last.seconds == {"connect": 0.02, "quit": 0.01}
 
@@ -202,8 +199,8 @@ async def test_without_probes_it_rests_and_goes_on_when_there_are_some(caplog):
         assert stage.scheduler._timer is None
         assert not list(stage.scheduler.troubles())
         stage.set([target()], reload=True)
-        await stage.until(Health.UP)
+        await stage.until("up")
         # Only the scheduler's timer expires states, so an expiry proves that the timer runs again.
         stage.peers.modes[ADDRESS] = "local"
-        await stage.until(Health.UNKNOWN)
+        await stage.until("unknown")
     assert "event=stalled" not in caplog.text

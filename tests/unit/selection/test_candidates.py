@@ -11,8 +11,8 @@ from rrdns.selection.select import select
 
 
 def ipv4(v4, need=1, overrides=None, **changes):
-    host, healths, conditions = situation(v4, "", count(need))
-    return select(replace(host, **changes), healths, overrides or {}, None, conditions)[Family.IPV4]
+    host, healths = situation(v4, "", count(need))
+    return select(replace(host, **changes), healths, overrides or {}, None)[Family.IPV4]
 
 
 @pytest.mark.parametrize(
@@ -79,9 +79,9 @@ def test_an_override_comes_before_a_hold():
 
 
 def test_each_of_a_hosts_own_addresses_counts_as_a_node():
-    host, healths, conditions = situation("h h u")
+    host, healths = situation("h h u")
     own = tuple(replace(each, node="mx1.example.com", role=OWN_ADDRESS) for each in host.members)
-    found = select(replace(host, members=own), healths, conditions=conditions)
+    found = select(replace(host, members=own), healths)
     assert numbers(found[Family.IPV4]) == "23"
 
 

@@ -3,13 +3,14 @@
 from dataclasses import replace
 
 import pytest
+from support.worlds.assessments import Assessed
 from support.worlds.hosts import count, make_host, numbers, situation
 from support.worlds.tables import configure
 
 from rrdns.model.index import targets_of
 from rrdns.model.names import from_text
 from rrdns.model.rrtypes import A
-from rrdns.model.targets import Family, Health, Override, Verdict
+from rrdns.model.targets import Family, Override, Verdict
 from rrdns.selection.select import select
 from rrdns.selection.snapshot import make_snapshot
 
@@ -17,9 +18,9 @@ DOWN = Override(Verdict.DOWN, 1.0)
 
 
 def selected(v4, v6="", need=1, drained="", **options):
-    host, healths, conditions = situation(v4, v6, count(need))
+    host, healths = situation(v4, v6, count(need))
     overrides = {(f"server{number}", None): DOWN for number in drained}
-    found = select(host, healths, overrides, None, conditions, **options)
+    found = select(host, healths, overrides, None, **options)
     return tuple(numbers(each) + "*" * each.one_at_a_time for each in found.values())
 
 
@@ -93,17 +94,17 @@ def test_a_drain_outranks_failing_open(v4, v6, need, drained, wanted):
 
 @pytest.mark.parametrize(("spare", "drained", "wanted"), [("d", "1", "2"), ("l", "", "12")])
 def test_a_fallback_that_does_not_pass_its_checks(spare, drained, wanted):
-    both, healths, conditions = situation(f"d {spare}")
+    both, healths = situation(f"d {spare}")
     fallback = replace(both, name=from_text("mx2.example.com."), members=both.members[1:])
     host = replace(both, members=both.members[:1], fallback=fallback.name)
     overrides = {(f"server{number}", None): DOWN for number in drained}
-    found = select(host, healths, overrides, fallback, conditions)[Family.IPV4]
+    found = select(host, healths, overrides, fallback)[Family.IPV4]
     assert (numbers(found), found.failopen) == (wanted, True)
 
 
 def test_why_an_address_that_its_agent_drains_is_out():
-    host, healths, conditions = situation("a u")
-    found = select(host, healths, conditions=conditions)[Family.IPV4]
+    host, healths = situation("a u")
+    found = select(host, healths)[Family.IPV4]
     assert [choice.why for choice in found.choices] == ["drained by its agent", "healthy"]
 
 
@@ -116,8 +117,8 @@ zones:
     hosts: {mx1: {role: primary}, mx2: {role: primary, pool: b}}
 """)
     keys, snapshot, sizes = [target.key for target in targets_of(config)], None, []
-    for other in (Health.DOWN, Health.UP, Health.DOWN):
-        healths = dict(zip(keys, (Health.DOWN, Health.DOWN, other), strict=True))
+    for other in (Assessed.DOWN, Assessed.UP, Assessed.DOWN):
+        healths = dict(zip(keys, (Assessed.DOWN, Assessed.DOWN, other), strict=True))
         snapshot = make_snapshot(config, healths, previous=snapshot)
         sizes.append(len(snapshot.answers[from_text("mx1.example.com."), A].variants[0]))
     assert sizes == [2, 1, 2]

@@ -1,14 +1,16 @@
 from dataclasses import replace
 
 import pytest
+from support.worlds.assessments import Assessed
 from support.worlds.views import APEX, host, make_view, member
 
+from rrdns.model.assessment import Assessment
 from rrdns.model.hosts import Node
 from rrdns.model.index import index_of
 from rrdns.model.names import from_text
 from rrdns.model.settings import Config
 from rrdns.model.snapshot import Snapshot
-from rrdns.model.targets import Health, Override, Verdict
+from rrdns.model.targets import Override, Verdict
 from rrdns.model.zones import Contents, Zone
 from rrdns.selection.overrides import (
     Change,
@@ -259,11 +261,11 @@ def test_addresses_that_a_renamed_node_returns_to_dns_are_reported() -> None:
     assert list(released(both, old, new)) == []
 
 
-def snapshot(out: dict[str, Health], failopen: bool = False) -> Snapshot:
+def snapshot(out: dict[str, Assessment], failopen: bool = False) -> Snapshot:
     return make_view(MX1, OWN, out=out, failopen=failopen).snapshot
 
 
-ALL_DOWN = dict.fromkeys(("192.0.2.11", "192.0.2.21"), Health.DOWN)
+ALL_DOWN = dict.fromkeys(("192.0.2.11", "192.0.2.21"), Assessed.DOWN)
 
 
 def test_a_host_that_an_override_leaves_without_addresses_is_reported_once() -> None:

@@ -6,12 +6,12 @@ from fractions import Fraction
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
+from support.worlds.assessments import Assessed
 from support.worlds.tables import configure
 
 from rrdns.model.index import targets_of
 from rrdns.model.names import from_text
 from rrdns.model.rrtypes import A
-from rrdns.model.targets import Health
 from rrdns.selection.policies import MAX_VARIANTS, AddressOrders, round_robin, weighted
 from rrdns.selection.proportional import proportional
 from rrdns.selection.snapshot import make_snapshot
@@ -75,7 +75,7 @@ zones:
     nameservers: {ns1: 198.51.100.53}
     hosts: {mx1: {role: primary, policy: proportional}}
 """)
-    healths = {targets_of(config)[-1].key: Health.DOWN}
+    healths = {targets_of(config)[-1].key: Assessed.DOWN}
     answer = make_snapshot(config, healths).answers[from_text("mx1.example.com."), A]
     assert shares(answer.variants) == {1: Fraction(1, 4), 2: Fraction(1, 4), 3: Fraction(1, 2)}
 

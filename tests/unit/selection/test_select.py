@@ -5,10 +5,12 @@ from collections.abc import Mapping
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
+from support.worlds.assessments import Assessed
 from support.worlds.hosts import count, make_host, numbers, percent
 
+from rrdns.model.assessment import Assessment
 from rrdns.model.hosts import Host, MinHealthy, Selection
-from rrdns.model.targets import Family, Health, TargetKey
+from rrdns.model.targets import Family, TargetKey
 from rrdns.selection.select import select
 
 
@@ -125,7 +127,7 @@ def test_a_family_left_to_the_other_is_degraded_and_not_failopen() -> None:
 def test_a_target_without_a_health_is_unknown() -> None:
     host, _ = make_host("d d")
     found = select(host, {})[Family.IPV4]
-    assert [choice.health for choice in found.choices] == [Health.UNKNOWN, Health.UNKNOWN]
+    assert [choice.assessment for choice in found.choices] == [Assessed.UNKNOWN, Assessed.UNKNOWN]
     assert numbers(found) == "12"
 
 
@@ -198,20 +200,20 @@ def test_any_host(v4: str, v6: str, min_healthy: MinHealthy) -> None:
 
 
 def check_family(
-    host: Host, family: Family, selection: Selection, healths: Mapping[TargetKey, Health]
+    host: Host, family: Family, selection: Selection, healths: Mapping[TargetKey, Assessment]
 ) -> None:
     assert (selection.host, selection.family) == (host, family)
     assert tuple(choice.member for choice in selection.choices) == host.considered(family)
-    states = [choice.health for choice in selection.choices]
+    states = [choice.assessment for choice in selection.choices]
     assert states == [healths[choice.member.target.key] for choice in selection.choices]
-    healthy = [state in (Health.UP, Health.UNKNOWN) for state in states]
+    healthy = [state in (Assessed.UP, Assessed.UNKNOWN) for state in states]
     for choice in selection.choices:
         assert choice.why
-        if choice.selected and choice.health is Health.DOWN:
+        if choice.selected and choice.assessment == Assessed.DOWN:
             assert selection.failopen
-        if choice.selected and choice.health is Health.PENDING:
+        if choice.selected and choice.assessment == Assessed.PENDING:
             assert not any(healthy)
     if selection.failopen:
         assert selection.selected
     if selection.degraded:
-        assert states == [Health.DOWN] * len(states)
+        assert states == [Assessed.DOWN] * len(states)

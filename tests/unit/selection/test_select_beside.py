@@ -5,9 +5,10 @@ from dataclasses import replace
 import pytest
 from support.worlds.hosts import ONE, count, make_host, numbers
 
+from rrdns.model.assessment import Assessment
 from rrdns.model.hosts import Host, MinHealthy
 from rrdns.model.names import from_text
-from rrdns.model.targets import Family, Health, Override, TargetKey, Verdict
+from rrdns.model.targets import Family, Override, TargetKey, Verdict
 from rrdns.selection.select import Overrides, select
 
 # --- Selection with a fallback host -----------------------------------------------------------
@@ -15,7 +16,7 @@ from rrdns.selection.select import Overrides, select
 
 def make_fallback(
     v4: str, v6: str = "", min_healthy: MinHealthy = ONE
-) -> tuple[Host, dict[TargetKey, Health]]:
+) -> tuple[Host, dict[TargetKey, Assessment]]:
     """Return a fallback host whose addresses end in 5, 6 and 7, and their health states."""
     host, _ = make_host(f"u u u u {v4}", f"u u u u {v6}", min_healthy)
     _, healths = make_host(f"u u u u {v4}", f"u u u u {v6}")
@@ -130,7 +131,7 @@ def test_an_override_beats_the_probes(overrides: Overrides, selected: str) -> No
         )
         assert choice.override == said
         if said is not None:
-            assert choice.health is Health(said.state.value)
+            assert choice.assessment == Assessment(said.state)
             assert choice.why.startswith(f"{said.state} by an operator's override")
             assert ("(new disks)" in choice.why) == (said is DOWN)
 

@@ -2,16 +2,18 @@ import random
 from dataclasses import replace
 
 import pytest
+from support.worlds.assessments import Assessed
 from support.worlds.tables import CONFIGURATION, configure
 
+from rrdns.model.assessment import Assessment
 from rrdns.model.hosts import Host, Member
 from rrdns.model.index import targets_of
 from rrdns.model.names import Name, from_text, to_text
 from rrdns.model.rrtypes import AAAA, A
 from rrdns.model.settings import Config
 from rrdns.model.snapshot import Snapshot
-from rrdns.model.targets import Health, Override, ProbeSettings, Target, TargetKey, Verdict
-from rrdns.selection.select import Overrides
+from rrdns.model.targets import Override, ProbeSettings, Target, TargetKey, Verdict
+from rrdns.selection.select import Overrides, select
 from rrdns.selection.snapshot import make_snapshot
 
 MX1 = from_text("mx1.example.com.")
@@ -40,7 +42,7 @@ def test_hosts_over_the_same_nodes_start_from_different_ones() -> None:
 def test_down_addresses_are_left_out() -> None:
     config = configure()
     down = next(target.key for target in targets_of(config) if target.address == "192.0.2.11")
-    variants = make_snapshot(config, {down: Health.DOWN}).answers[MX1, A].variants
+    variants = make_snapshot(config, {down: Assessed.DOWN}).answers[MX1, A].variants
     assert {address[-1] for address in variants[0]} == {21, 31}
 
 
@@ -78,8 +80,8 @@ def leads(snapshot: Snapshot, host: Name) -> list[int]:
     return [variant[0][-1] for variant in snapshot.answers[host, A].variants]
 
 
-def down(config: Config, *addresses: str) -> dict[TargetKey, Health]:
-    return {each.key: Health.DOWN for each in targets_of(config) if each.address in addresses}
+def down(config: Config, *addresses: str) -> dict[TargetKey, Assessment]:
+    return {each.key: Assessed.DOWN for each in targets_of(config) if each.address in addresses}
 
 
 def test_each_host_has_its_policy() -> None:
@@ -122,9 +124,9 @@ def test_orders_are_taken_over_where_the_selection_stays() -> None:
     fresh = make_snapshot(config, down(config, "192.0.2.21"), seed=b"seed")
     assert third == fresh
     # The health states in the selection are updated even if the address orders are reused.
-    same = {each.key: Health.UP for each in targets_of(config)}
+    same = {each.key: Assessed.UP for each in targets_of(config)}
     taken = make_snapshot(config, same, seed=b"seed", previous=first).answers[MX1, A]
-    assert taken.selection.choices[0].health is Health.UP
+    assert taken.selection.choices[0].assessment == Assessed.UP
 
 
 SHARED = """\
@@ -146,8 +148,8 @@ def test_the_same_address_of_a_fallback_has_its_place_in_that_ones_sequence() ->
     config = configure(SHARED)
     keys = {each.address: each.key for each in targets_of(config)}
     others = (keys["192.0.2.11"], keys["192.0.2.31"])
-    own = make_snapshot(config, dict.fromkeys(others, Health.PENDING))
-    by_fallback = make_snapshot(config, dict.fromkeys(others, Health.DOWN), previous=own)
+    own = make_snapshot(config, dict.fromkeys(others, Assessed.PENDING))
+    by_fallback = make_snapshot(config, dict.fromkeys(others, Assessed.DOWN), previous=own)
     assert leads(own, MX1) == leads(by_fallback, MX1) == [21]
     assert by_fallback.answers[MX1, A].selection.by_fallback
     assert (own.answers[MX1, A].marks, by_fallback.answers[MX1, A].marks) == ((1,), (0,))
@@ -163,12 +165,12 @@ def test_orders_of_another_configuration_are_not_taken_over() -> None:
 def test_only_hosts_with_a_changed_target_are_reselected() -> None:
     config = configure(POLICIES)
     chance = random.Random(5)
-    healths = dict.fromkeys((each.key for each in targets_of(config)), Health.UP)
+    healths = dict.fromkeys((each.key for each in targets_of(config)), Assessed.UP)
     overrides: Overrides = {}
     snapshot = make_snapshot(config, healths, seed=b"seed")
     spared = 0
     for turn in range(120):
-        healths = {**healths, chance.choice(list(healths)): chance.choice(list(Health))}
+        healths = {**healths, chance.choice(list(healths)): chance.choice(Assessed.ALL)}
         if turn % 10 == 9:
             overrides = {} if overrides else {("server2", None): Override(Verdict.DOWN, 0.0)}
         before = snapshot
@@ -235,8 +237,8 @@ def test_an_address_leaves_the_host_whose_records_its_certificate_does_not_fit()
         config = configure(f"health: {{check: starttls, dane: {dane}}}\n{text}")
         key = next(target.key for target in targets_of(config) if target.address == "192.0.2.11")
         before = make_snapshot(config, {})
-        unfit = {key: frozenset({"mx1.example.com", "mx2.example.com"})}
-        snapshot = make_snapshot(config, {}, previous=before, unfit=unfit)
+        unfit = Assessed.UP._replace(invalid_for=frozenset({"mx1.example.com", "mx2.example.com"}))
+        snapshot = make_snapshot(config, {key: unfit}, previous=before)
         answer = snapshot.answers[MX1, A]
         assert {address[-1] for address in answer.variants[0]} == others
         # The other hosts are unaffected: mx2 has no TLSA records for the certificate to match.
@@ -247,9 +249,9 @@ def test_an_address_leaves_the_host_whose_records_its_certificate_does_not_fit()
         assert ("its certificate is not valid for this host" in why) == (dane == "require")
         again = make_snapshot(config, {}, previous=snapshot)
         assert len(again.answers[MX1, A].variants[0]) == 3
-    down = make_snapshot(config, {key: Health.DOWN}, unfit=unfit)
-    assert {choice.health for choice in down.answers[MX1, A].selection.choices} == {
-        Health.DOWN, Health.UNKNOWN,
+    down = make_snapshot(config, {key: unfit._replace(verdict=Verdict.DOWN)})
+    assert {choice.assessment.label for choice in down.answers[MX1, A].selection.choices} == {
+        "down", "unknown",
     }  # fmt: skip
 
 
@@ -267,11 +269,11 @@ def test_an_override_visits_only_the_hosts_of_its_role(monkeypatch: pytest.Monke
     expected = make_snapshot(config, {}, overrides=overrides)
     visited = set()
 
-    def healths_for(host, _fallback, healths, _unfit):
+    def selecting(host, *arguments, **options):
         visited.add(host.name)
-        return healths
+        return select(host, *arguments, **options)
 
-    monkeypatch.setattr("rrdns.selection.snapshot._healths_for", healths_for)
+    monkeypatch.setattr("rrdns.selection.snapshot.select", selecting)
     after = make_snapshot(config, {}, overrides=overrides, previous=before)
     assert dict(after.answers) == dict(expected.answers)
     users = {
@@ -287,7 +289,7 @@ def test_the_healthy_hosts_follow_each_change() -> None:
     keys = [target.key for target in targets_of(config)]
     snapshot = make_snapshot(config, {})
     for up in (keys[:1], keys, keys[-1:], keys[:1], []):
-        healths = dict.fromkeys(up, Health.UP)
+        healths = dict.fromkeys(up, Assessed.UP)
         snapshot = make_snapshot(config, healths, previous=snapshot)
         assert snapshot.healthy_hosts == make_snapshot(config, healths).healthy_hosts
         assert bool(snapshot.healthy_hosts) == bool(up)

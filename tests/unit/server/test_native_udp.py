@@ -18,12 +18,12 @@ from support.stages.executors import require_native
 from support.stages.udp import CONFIG, DEADLINE_SECONDS, MX1, SNAPSHOT, TABLE, MakeLoop, client
 from support.waiting import wait_until
 from support.wire.queries import make_query, opt
+from support.worlds.assessments import Assessed
 from support.worlds.tables import first_address, rcode
 
 from rrdns.model.index import targets_of
 from rrdns.model.rrtypes import ANY, NOERROR
 from rrdns.model.settings import Endpoint, Limits
-from rrdns.model.targets import Health
 from rrdns.selection.snapshot import make_snapshot
 from rrdns.server.implementations import NativeKind
 from rrdns.server.sockets import bind_all
@@ -31,7 +31,9 @@ from rrdns.table.compiler import compile_table
 from rrdns.table.table import Table
 
 MISS = make_query(MX1, ANY)
-SERVER1_DOWN = {target.key: Health.DOWN for target in targets_of(CONFIG) if "11" in target.address}
+SERVER1_DOWN = {
+    target.key: Assessed.DOWN for target in targets_of(CONFIG) if "11" in target.address
+}
 # A client script that queries until it has enough answers, then prints one byte. It exits without
 # output if the answers stop.
 ASKER = """

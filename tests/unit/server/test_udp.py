@@ -12,18 +12,21 @@ from support.machines.programs import missing
 from support.stages.udp import CONFIG, DEADLINE_SECONDS, MX1, SNAPSHOT, TABLE, MakeLoop, client
 from support.waiting import wait_until
 from support.wire.queries import make_query
+from support.worlds.assessments import Assessed
 from support.worlds.tables import expected, first_address, rcode
 
 from rrdns.model.index import targets_of
 from rrdns.model.rrtypes import NOERROR, REFUSED
-from rrdns.model.targets import Family, Health
+from rrdns.model.targets import Family
 from rrdns.selection.snapshot import make_snapshot
 from rrdns.server import mmsg, udp
 from rrdns.server.mmsg import DATAGRAM_OCTETS, Batch
 from rrdns.server.udp import BATCH
 from rrdns.table.compiler import compile_table
 
-SERVER1_DOWN = {target.key: Health.DOWN for target in targets_of(CONFIG) if "11" in target.address}
+SERVER1_DOWN = {
+    target.key: Assessed.DOWN for target in targets_of(CONFIG) if "11" in target.address
+}
 
 
 def test_answers(make_loop: MakeLoop) -> None:

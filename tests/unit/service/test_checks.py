@@ -8,10 +8,11 @@ from contextlib import AsyncExitStack
 from pathlib import Path
 
 from support.waiting import until
+from support.worlds.assessments import fast_step, fresh, labels
 from support.worlds.tables import CONFIGURATION, configure
 
-from rrdns.health.state import TargetState, new_state, step
-from rrdns.model.targets import Health, ProbeResult, ProbeSettings, Reason, TargetKey
+from rrdns.health.state import TargetState
+from rrdns.model.targets import ProbeResult, ProbeSettings, Reason, TargetKey
 from rrdns.prober.messages import Channel, Report
 from rrdns.prober.spawn import CheckerProcess
 from rrdns.service.checks import NodeChecks
@@ -37,7 +38,7 @@ class Checker:
             self._connected = True
             await loop.create_unix_connection(lambda: self._channel, sock=self._theirs)
         states = {
-            key: step(new_state(now), ProbeResult(reason), now, ONCE)
+            key: fast_step(fresh(now), ProbeResult(reason), now, ONCE)
             for key, reason in reasons.items()
         }
         self._channel.send(Report(states, {}, 0, (), ()))
@@ -54,7 +55,7 @@ class Stage:
     """The health check component of a server, connected to a fake checker."""
 
     def __init__(self, directory: Path) -> None:
-        inputs = Inputs(healths=lambda: self.checking.checks.healths())
+        inputs = Inputs(assessments=lambda: self.checking.checks.assessments())
         self.publisher = Publisher(configure(CONFIGURATION), inputs)
         self.checker = Checker()
         self.stopping = asyncio.Event()
@@ -84,16 +85,18 @@ async def test_a_start_waits_for_the_first_verdicts_and_the_next_one_has_them(
         await until(lambda: first.states, "the targets are known")
         one, *others = first.states
         await first.checker.report(dict.fromkeys(others, Reason.OK))
-        await until(lambda: first.checking.checks.healths()[others[-1]] is Health.UP)
+        await until(lambda: labels(first.checking.checks.assessments())[others[-1]] == "up")
         assert not start.done()
         await first.checker.report({one: Reason.UNREACHABLE})
         await start
-        assert first.checking.checks.healths()[one] is Health.DOWN
+        assert labels(first.checking.checks.assessments())[one] == "down"
     second = Stage(tmp_path)
     async with AsyncExitStack() as stack:
         # Every target has a restored state, so the second start does not wait for health checks.
         await second.start(stack)
-        assert second.checking.checks.healths() == first.checking.checks.healths()
+        assert labels(second.checking.checks.assessments()) == labels(
+            first.checking.checks.assessments()
+        )
 
 
 async def test_a_request_to_stop_ends_the_wait(tmp_path: Path) -> None:
@@ -103,7 +106,7 @@ async def test_a_request_to_stop_ends_the_wait(tmp_path: Path) -> None:
         await until(lambda: stage.states, "the targets are known")
         stage.stopping.set()
         await start
-        assert set(stage.checking.checks.healths().values()) == {Health.UNKNOWN}
+        assert set(labels(stage.checking.checks.assessments()).values()) == {"unknown"}
 
 
 async def test_a_new_verdict_is_published(tmp_path: Path) -> None:
@@ -114,7 +117,7 @@ async def test_a_new_verdict_is_published(tmp_path: Path) -> None:
         stage.publisher.begin()
         one, *_ = stage.states
         await stage.checker.report({one: Reason.UNREACHABLE})
-        await until(lambda: stage.publisher.table.snapshot.healths[one] is Health.DOWN)
+        await until(lambda: stage.publisher.table.snapshot.assessments[one].label == "down")
 
 
 async def test_a_reload_has_its_own_targets_checked(tmp_path: Path) -> None:
@@ -125,7 +128,7 @@ async def test_a_reload_has_its_own_targets_checked(tmp_path: Path) -> None:
         config = configure(CONFIGURATION.replace("192.0.2.11", "192.0.2.99"))
         await stage.publisher.revise(lambda _: config)
         stage.checking.adopt(config)
-        new = [key for key, state in stage.states.items() if state.added_by_reload]
+        new = [key for key, state in stage.states.items() if state.assessment.is_pending]
         assert [key.address for key in new] == ["192.0.2.99"]
-        assert stage.checking.checks.healths()[new[0]] is Health.PENDING
+        assert labels(stage.checking.checks.assessments())[new[0]] == "pending"
         assert "192.0.2.11" not in {key.address for key in stage.states}

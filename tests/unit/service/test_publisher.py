@@ -8,13 +8,13 @@ from dataclasses import replace
 from pathlib import Path
 
 import pytest
+from support.worlds.assessments import Assessed
 from support.worlds.tables import CONFIGURATION
 
 from rrdns.config.files.loader import load
 from rrdns.model.index import Index, targets_of
 from rrdns.model.settings import Config
 from rrdns.model.snapshot import Snapshot
-from rrdns.model.targets import Health
 from rrdns.service import publisher as module
 from rrdns.service.publisher import Inputs, Publisher
 from rrdns.table.table import Table
@@ -66,12 +66,12 @@ async def test_a_change_before_the_beginning_is_published_with_it(config: Config
 
 
 async def test_answers_follow_the_inputs(config: Config) -> None:
-    healths = dict.fromkeys((target.key for target in targets_of(config)), Health.UP)
-    publisher = Publisher(config, Inputs(healths=lambda: healths))
+    healths = dict.fromkeys((target.key for target in targets_of(config)), Assessed.UP)
+    publisher = Publisher(config, Inputs(assessments=lambda: healths))
     publisher.begin()
-    healths[targets_of(config)[0].key] = Health.DOWN
+    healths[targets_of(config)[0].key] = Assessed.DOWN
     publisher.note_change()
-    assert publisher.table.snapshot.healths == healths
+    assert publisher.table.snapshot.assessments == healths
 
 
 async def test_listeners_are_called_after_each_publish_and_may_fail(
@@ -185,7 +185,7 @@ async def test_another_thread_stands_in_while_the_event_loop_hangs(
 ) -> None:
     monkeypatch.setattr(module, "_STAND_IN_SECONDS", 0.01)
     healths, outlet = {}, Outlet()
-    publisher = Publisher(config, Inputs(healths=lambda: healths))
+    publisher = Publisher(config, Inputs(assessments=lambda: healths))
 
     def stand_in() -> None:
         # Run `stand_in` in a thread, and block the event loop until it returns.
@@ -195,12 +195,12 @@ async def test_another_thread_stands_in_while_the_event_loop_hangs(
     stand_in()
     assert outlet.tables == []
     publisher.begin(outlet)
-    healths[targets_of(config)[0].key] = Health.DOWN
+    healths[targets_of(config)[0].key] = Assessed.DOWN
     with publisher._swapping:
         stand_in()
     assert len(outlet.tables) == 1
     stand_in()
-    assert outlet.tables[-1].snapshot.healths == healths
+    assert outlet.tables[-1].snapshot.assessments == healths
     assert publisher.table is outlet.tables[0]
     outlet.refuses = True
     stand_in()

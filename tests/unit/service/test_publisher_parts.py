@@ -49,7 +49,7 @@ async def test_a_dead_node_is_removed_even_if_an_input_fails(
 
             await until(is_right, f"the answers follow while {name} fails")
 
-        for name in ("overrides", "unfit", "signed", "number"):
+        for name in ("overrides", "signed", "number"):
             with monkeypatch.context() as patch:
                 patch.setattr(publisher, "_inputs", replace(publisher._inputs, **{name: fail}))
                 await follows(name, REFUSES, {"127.0.4.1"})
@@ -58,8 +58,8 @@ async def test_a_dead_node_is_removed_even_if_an_input_fails(
             await follows(name, GREETS, BOTH)
             await until(lambda: not service.troubles(), "no trouble is left")
         with monkeypatch.context() as patch:
-            healths = failing_once(publisher._inputs.healths)
-            patch.setattr(publisher, "_inputs", replace(publisher._inputs, healths=healths))
+            healths = failing_once(publisher._inputs.assessments)
+            patch.setattr(publisher, "_inputs", replace(publisher._inputs, assessments=healths))
             await follows("healths", REFUSES, {"127.0.4.1"})
         await follows("healths", GREETS, BOTH)
         for place, name in (
@@ -76,7 +76,7 @@ async def test_a_dead_node_is_removed_even_if_an_input_fails(
             await follows("a listener", REFUSES, {"127.0.4.1"})
             publisher._listeners[number] = listener
             await follows("a listener", GREETS, BOTH)
-    assert caplog.text.count("event=publish_impaired") == 7
+    assert caplog.text.count("event=publish_impaired") == 6
     assert caplog.text.count("event=publish_failed") == 1
     assert "event=listener_failed" in caplog.text
 

@@ -9,15 +9,17 @@ from pathlib import Path
 
 import pytest
 from support.waiting import until
+from support.worlds.assessments import Assessed
 from support.worlds.tables import CONFIGURATION
 
 from rrdns.config.files.loader import load
 from rrdns.features.dnssec.key_directory import KeyFileError
+from rrdns.model.assessment import Assessment
 from rrdns.model.index import targets_of
 from rrdns.model.names import from_text
 from rrdns.model.packed_zones import contents_of
 from rrdns.model.serials import is_newer
-from rrdns.model.targets import Health, TargetKey
+from rrdns.model.targets import TargetKey
 from rrdns.model.zone_map import packed_zones
 from rrdns.service import serials as module
 from rrdns.service.publisher import Inputs, Publisher
@@ -49,17 +51,17 @@ class Running:
         self.path = path
         config, known = resumed(load(path).config)
         inputs = Inputs(
-            healths=lambda: self.healths,
+            assessments=lambda: self.healths,
             settle=lambda config, served: self.zone_serials.settled(config, served),
             number=lambda snapshot, served: self.zone_serials.numbered(snapshot, served),
         )
         self.publisher = Publisher(config, inputs, lambda config: self.zone_serials.adopt(config))
         self.zone_serials = ZoneSerials(self.publisher, known)
-        self.healths: Mapping[TargetKey, Health] = self.all_up()
+        self.healths: Mapping[TargetKey, Assessment] = self.all_up()
 
-    def all_up(self, *, but: str = "") -> Mapping[TargetKey, Health]:
+    def all_up(self, *, but: str = "") -> Mapping[TargetKey, Assessment]:
         return {
-            target.key: Health.DOWN if target.address == but else Health.UP
+            target.key: Assessed.DOWN if target.address == but else Assessed.UP
             for target in targets_of(self.publisher.config)
         }
 

@@ -9,7 +9,6 @@ from support.machines.ports import free_port
 from support.smtp.filter_node import FilterNode
 from support.stages.service import DEADLINE_SECONDS, set_up
 
-from rrdns.health.combined import cautions, failure
 from rrdns.model.targets import Caution, CheckKind, Reason
 
 ADDRESSES = FIRST, *OTHERS = "127.0.9.1", "127.0.9.2", "127.0.9.3"
@@ -39,12 +38,12 @@ def state(stage, address=FIRST):
 
 
 def cause(stage):
-    failed = failure(state(stage))
-    return failed and failed.result and (failed.check, failed.result.reason)
+    failed = state(stage).failed.items()
+    return next(((kind, check.failure.reason) for kind, check in failed), None)
 
 
 def warnings(stage, address=FIRST):
-    return {each.caution for each in cautions(state(stage, address))}
+    return {each.caution for _, each in state(stage, address).warnings}
 
 
 async def until(condition):
@@ -116,7 +115,7 @@ async def test_a_delay_on_all_nodes_removes_none(tmp_path):
             node.delays["RCPT"] = 1.5
 
         def passes_slowly():
-            last = state(stage).slow[CheckKind.TRANSACTION].last
+            last = state(stage).checks[CheckKind.TRANSACTION].last
             return warnings(stage) == {Caution.SLOW} and last.ok
 
         await until(passes_slowly)
@@ -158,7 +157,7 @@ async def test_an_agent_drains_its_node_until_it_says_ready(tmp_path, check):
         async with await asyncio.start_server(answer, FIRST, port):
             await until_answered(stage, OTHERS)
         await until(lambda: warnings(stage) == {Caution.AGENT_UNREACHABLE})
-        assert failure(state(stage)).result.text == "reboot"
+        assert state(stage).failed[CheckKind.AGENT].failure.text == "reboot"
         report[0] = b"up ready\n"
         async with await asyncio.start_server(answer, FIRST, port):
             await until_answered(stage, ADDRESSES)

@@ -3,8 +3,8 @@ import logging
 from pathlib import Path
 
 import pytest
+from support.worlds.assessments import fast_state, fresh
 
-from rrdns.health.state import TargetState, new_state
 from rrdns.model.targets import Check, TargetKey, Verdict
 from rrdns.store.verdicts import EXPIRY_SECONDS, VerdictFile
 
@@ -12,9 +12,9 @@ UP = TargetKey("192.0.2.1", 25, Check.EHLO)
 DOWN = TargetKey("2001:db8::1", 2525, Check.TCP)
 NEVER_PROBED = TargetKey("192.0.2.3", 25, Check.EHLO)
 STATES = {
-    UP: TargetState(Verdict.UP, since=100.0, last_at=990.0, renewed_at=990.0),
-    DOWN: TargetState(Verdict.DOWN, since=200.0, failures=2, last_at=980.0, renewed_at=980.0),
-    NEVER_PROBED: new_state(5.0),
+    UP: fast_state(Verdict.UP, since=100.0, last_at=990.0, renewed_at=990.0),
+    DOWN: fast_state(Verdict.DOWN, since=200.0, failures=2, last_at=980.0, renewed_at=980.0),
+    NEVER_PROBED: fresh(5.0),
 }
 
 
@@ -28,9 +28,9 @@ def test_verdicts_survive_with_their_times_on_another_monotonic_clock(tmp_path: 
     assert set(restored) == {UP, DOWN}
     assert restored[UP].verdict is Verdict.UP
     assert restored[UP].since == pytest.approx(7.0 - 920.0)
-    assert restored[UP].last_at == pytest.approx(7.0 - 30.0)
+    assert restored[UP].fast.last_at == pytest.approx(7.0 - 30.0)
     assert restored[DOWN].verdict is Verdict.DOWN
-    assert restored[DOWN].renewed_at == 7.0
+    assert restored[DOWN].fast.renewed_at == 7.0
     assert [path.name for path in tmp_path.iterdir()] == ["health.json"]
 
 

@@ -6,14 +6,16 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 from support.wire.queries import make_query, opt
+from support.worlds.assessments import Assessed
 from support.worlds.tables import TCP4, UDP4, expected, rcode, usual
 
 from rrdns.executor.python import PythonExecutor
+from rrdns.model.assessment import Assessment
 from rrdns.model.index import targets_of
 from rrdns.model.names import ROOT, from_text
 from rrdns.model.rrtypes import DS, MX, NOERROR, NS, NXDOMAIN, REFUSED, TXT
 from rrdns.model.snapshot import Snapshot
-from rrdns.model.targets import Health, TargetKey
+from rrdns.model.targets import TargetKey
 from rrdns.model.zones import RRset
 from rrdns.selection.snapshot import make_snapshot
 from rrdns.table.compiler import compile_table
@@ -87,9 +89,11 @@ def test_incremental_compilation_matches_a_full_one() -> None:
     keys = [target.key for target in targets_of(CONFIG)]
     chosen = random.Random(5)
 
-    @given(st.lists(st.dictionaries(st.sampled_from(keys), st.sampled_from(Health)), max_size=4))
+    @given(
+        st.lists(st.dictionaries(st.sampled_from(keys), st.sampled_from(Assessed.ALL)), max_size=4)
+    )
     @settings(max_examples=15)
-    def check(steps: list[Mapping[TargetKey, Health]]) -> None:
+    def check(steps: list[Mapping[TargetKey, Assessment]]) -> None:
         table = compile_table(make_snapshot(CONFIG, {}), 1)
         for healths in steps:
             snapshot = make_snapshot(CONFIG, healths)
@@ -246,7 +250,7 @@ def test_a_host_below_a_delegation_or_a_deeper_apex_is_not_compiled() -> None:
     rrsets = {**zone.contents.rrsets, b"\3mx1": {NS: RRset(NS, 60, (b"\2ns\0",))}}
     cut = replace(zone, contents=replace(zone.contents, rrsets=rrsets))
     config = replace(CONFIG, zones={**CONFIG.zones, apex: cut})
-    down = {target.key: Health.DOWN for target in targets_of(config)[:2]}
+    down = {target.key: Assessed.DOWN for target in targets_of(config)[:2]}
     first = compile_table(make_snapshot(config, {}), 1)
     second = compile_table(make_snapshot(config, down), 2, first)
     for table in (first, second):

@@ -4,6 +4,7 @@ from dataclasses import replace
 
 from support.stages.executors import Maker
 from support.wire.queries import make_query
+from support.worlds.assessments import Assessed
 from support.worlds.tables import UDP4, expected, usual
 from support.worlds.wholezones import PLAIN, WHOLE
 
@@ -14,7 +15,6 @@ from rrdns.model.names import from_text, to_text
 from rrdns.model.rrtypes import A
 from rrdns.model.shards import differing
 from rrdns.model.snapshot import Snapshot
-from rrdns.model.targets import Health
 from rrdns.model.zone_map import ZoneMap
 from rrdns.model.zones import Zone
 from rrdns.selection.snapshot import make_snapshot
@@ -36,7 +36,7 @@ def changed_names(first: Table, second: Table) -> set[str]:
 
 def test_a_verdict_compiles_its_hosts_and_nothing_else() -> None:
     first = compile_table(make_snapshot(CONFIG, {}), 1)
-    down = {t.key: Health.DOWN for t in targets_of(CONFIG) if t.address == "192.0.2.12"}
+    down = {t.key: Assessed.DOWN for t in targets_of(CONFIG) if t.address == "192.0.2.12"}
     second = compile_table(make_snapshot(CONFIG, down), 2, first)
     assert changed_names(first, second) == {"mx2.example.com."}
     assert second.profiles is first.profiles

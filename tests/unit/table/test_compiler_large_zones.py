@@ -4,13 +4,13 @@ from dataclasses import replace
 
 import pytest
 from support.wire.queries import make_query, opt
+from support.worlds.assessments import Assessed
 from support.worlds.signing import signed
 from support.worlds.tables import TCP4, configure, expected
 
 from rrdns.model.index import targets_of
 from rrdns.model.names import from_text
 from rrdns.model.shards import differing
-from rrdns.model.targets import Health
 from rrdns.selection.snapshot import make_snapshot
 from rrdns.table.compiler import compile_table
 from rrdns.table.serials.numbering import moved
@@ -35,7 +35,7 @@ def test_a_failover_compiles_the_apex_and_the_hosts_and_leaves_no_old_serial(
     first = make_snapshot(CONFIG, {})
     first = signed(first) if is_signed else first
     before = compile_table(first, 1, compile_table(replace(first, transfers=None), 0))
-    second = make_snapshot(CONFIG, {targets_of(CONFIG)[0].key: Health.DOWN}, previous=first)
+    second = make_snapshot(CONFIG, {targets_of(CONFIG)[0].key: Assessed.DOWN}, previous=first)
     second = replace(second, zones=moved(second, first, 2_000_000_000), signed=first.signed)
     after = compile_table(second, 2, before)
     changed = {from_text("example.com."), from_text("mx1.example.com.")}

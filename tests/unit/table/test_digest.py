@@ -4,13 +4,14 @@ from dataclasses import replace
 from pathlib import Path
 
 import pytest
+from support.worlds.assessments import Assessed
 from support.worlds.configurations import OF_FILES, load_text
 from support.worlds.signing import signed
 
 from rrdns.model.domains import DomainMap
 from rrdns.model.names import from_text
 from rrdns.model.snapshot import Snapshot
-from rrdns.model.targets import Health, Override, Verdict
+from rrdns.model.targets import Override, Verdict
 from rrdns.selection.snapshot import make_snapshot
 from rrdns.table.digest import AnswersDigest
 
@@ -70,7 +71,7 @@ def test_overrides_count_and_verdicts_do_not(directory: Path) -> None:
     config, digest = load_text(directory, TEXT), AnswersDigest()
     before = digest.of(make_snapshot(config, {}))
     key = config.nodes[0].roles["primary"][0].key
-    assert digest.of(make_snapshot(config, {key: Health.DOWN})) == before
+    assert digest.of(make_snapshot(config, {key: Assessed.DOWN})) == before
     down = {("server1", None): Override(Verdict.DOWN, 1.0, reason="disks")}
     assert digest.of(make_snapshot(config, {}, overrides=down)) != before
     elsewhere = {("server9", None): Override(Verdict.DOWN, 1.0)}

@@ -8,6 +8,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 from support.wire.queries import make_query
+from support.worlds.assessments import Assessed
 from support.worlds.tables import UDP4, configure, expected
 
 from rrdns.config.files.loader import load
@@ -16,7 +17,6 @@ from rrdns.executor.python import PythonExecutor
 from rrdns.model.index import targets_of
 from rrdns.model.names import Name, from_text
 from rrdns.model.snapshot import Snapshot
-from rrdns.model.targets import Health
 from rrdns.selection.snapshot import make_snapshot
 from rrdns.table import compiler, templates
 from rrdns.table.compiler import compile_table
@@ -113,7 +113,7 @@ def test_a_verdict_among_many_nodes_changes_entries_without_queries(
         return templates.encoded_reply_for(snapshot, name, rrtype, index)
 
     monkeypatch.setattr(compiler, "encoded_reply_for", counted)
-    down = {t.key: Health.DOWN for t in targets_of(config) if t.address == "192.0.2.7"}
+    down = {t.key: Assessed.DOWN for t in targets_of(config) if t.address == "192.0.2.7"}
     after = make_snapshot(config, down, seed=b"seed", previous=before)
     new = compile_table(after, 2, table)
     assert asked == []

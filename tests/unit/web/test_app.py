@@ -7,8 +7,10 @@ from typing import Any
 
 import pytest
 from support.stages.web import FakeBackend, control_client, tcp_client
+from support.worlds.assessments import fast_state
 from support.worlds.views import cluster
 
+from rrdns.model.targets import Verdict
 from rrdns.store.guard import Guard
 
 EXPLAIN = "/api/v1/explain?name=mx1.example.com&type=A"
@@ -150,8 +152,8 @@ async def test_text_that_a_peer_sent_arrives_whole() -> None:
     view = cluster()
     key = next(iter(view.states))
     nasty = 'ready "\\ \x00 \x7f ü \udcff </script>'
-    last = replace(view.states[key].last or pytest.fail("no result"), text=nasty)
-    states = {**view.states, key: replace(view.states[key], last=last)}
+    last = replace(view.states[key].fast.last, text=nasty)
+    states = {**view.states, key: fast_state(Verdict.UP, last=last, last_at=1.0)}
 
     async with tcp_client(FakeBackend(replace(view, states=states))) as session:
         async with session.get("/api/v1/status") as response:

@@ -2,7 +2,6 @@ from dataclasses import replace
 
 from support.worlds.views import UNIX_NOW, cluster, host, make_view, member
 
-from rrdns.health.state import health
 from rrdns.model.snapshot import HostAnswer
 from rrdns.model.targets import Check, Override, Verdict
 from rrdns.selection.select import Overrides, select
@@ -14,7 +13,7 @@ from rrdns.web.words import age_text, left_text
 def selected(overrides: Overrides) -> View:
     """Return a view of the test nodes, with the answers that result from these overrides."""
     view = cluster()
-    healths = {key: health(state) for key, state in view.states.items()}
+    healths = {key: state.assessment for key, state in view.states.items()}
     answers = {
         (host.name, family.rrtype): HostAnswer(
             selection, (tuple(member.target.packed for member in selection.selected),)

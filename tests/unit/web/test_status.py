@@ -1,13 +1,13 @@
 import json
 from dataclasses import replace
 
+from support.worlds.assessments import Assessed
 from support.worlds.views import UNIX_NOW, cluster, host, make_view, member, state
 
 from rrdns import __version__
 from rrdns.model.names import from_text
 from rrdns.model.targets import (
     Check,
-    Health,
     Override,
     ProbeResult,
     Reason,
@@ -132,7 +132,7 @@ def test_a_target_that_no_probe_has_seen_is_unknown_since_the_start() -> None:
 def test_a_host_whose_addresses_are_all_down_answers_with_all_and_says_so() -> None:
     view = make_view(
         host("mx1.example.com.", member("server1", "primary", "192.0.2.11")),
-        out={"192.0.2.11": Health.DOWN},
+        out={"192.0.2.11": Assessed.DOWN},
         failopen=True,
     )
     (found,) = status(view)["hosts"]

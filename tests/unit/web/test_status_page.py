@@ -7,11 +7,19 @@ from dataclasses import replace
 from html.parser import HTMLParser
 
 from support.stages.web import FakeBackend, tcp_client
+from support.worlds.assessments import Assessed, fresh
 from support.worlds.views import UNIX_NOW, cluster, host, make_view, member, state
 
 from rrdns.health.history import Event, History, Kind, Place, Subject
-from rrdns.health.state import unprobed_state
-from rrdns.model.targets import Check, Health, Override, ProbeResult, Reason, TargetKey, Verdict
+from rrdns.model.targets import (
+    Check,
+    Override,
+    ProbeResult,
+    ProbeSettings,
+    Reason,
+    TargetKey,
+    Verdict,
+)
 from rrdns.selection.select import Overrides
 from rrdns.web import status
 from rrdns.web import status_page as page
@@ -121,12 +129,12 @@ def test_the_concerns_of_features_are_shown() -> None:
 
 def test_trouble_has_a_banner() -> None:
     one = host("mx1.example.com.", member("server1", "primary", "192.0.2.11"))
-    states = {one.members[0].target.key: unprobed_state(0.0)}
+    states = {one.members[0].target.key: fresh(0.0, settings=ProbeSettings(check=Check.NONE))}
     calm = read(make_view(one, states=states)).text
     for word in ("healthy", "forced", "refused"):
         assert word not in calm
     assert "1 of 1 node up, but not verified by an SMTP check. all is well" in calm
-    down = {"192.0.2.11": Health.DOWN}
+    down = {"192.0.2.11": Assessed.DOWN}
     open_to_all = read(make_view(one, out=down, failopen=True)).text
     assert "mx1.example.com (ipv4): failing open, because too few" in open_to_all
     view = make_view(one, out=down)
@@ -153,7 +161,7 @@ def test_a_family_without_an_answer_says_so() -> None:
         member("server1", "primary", "192.0.2.11"),
         member("server1", "primary", "2001:db8::1"),
     )
-    text = read(make_view(one, out={"2001:db8::1": Health.DOWN})).text
+    text = read(make_view(one, out={"2001:db8::1": Assessed.DOWN})).text
     assert "no records: senders use the other address family" in text
 
 

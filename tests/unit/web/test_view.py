@@ -1,6 +1,7 @@
+from support.worlds.assessments import Assessed
 from support.worlds.views import MONOTONIC_NOW, UNIX_NOW, cluster, host, make_view, member
 
-from rrdns.model.targets import Family, Health
+from rrdns.model.targets import Family
 from rrdns.web.view import in_rotation, selections, uses
 
 
@@ -30,7 +31,7 @@ def test_a_use_is_in_rotation_when_any_of_its_hosts_answers_with_it() -> None:
     view = make_view(
         host("mx1.example.com.", shared, member("server2", "primary", "192.0.2.21")),
         host("mx2.example.com.", shared),
-        out={"192.0.2.21": Health.DOWN},
+        out={"192.0.2.21": Assessed.DOWN},
     )
     assert [use.node for use in in_rotation(view)] == ["server1"]
 

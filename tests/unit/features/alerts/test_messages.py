@@ -4,7 +4,7 @@ import re
 from dataclasses import replace
 from pathlib import Path
 
-from support.worlds.views import UNIX_NOW, cluster, host, make_view, member, state
+from support.worlds.views import UNIX_NOW, cluster, host, make_view, member, state, with_states
 
 from rrdns.features.alerts.lifecycle import Alert
 from rrdns.features.alerts.messages import Conditions, chat, mail, shortened
@@ -154,7 +154,7 @@ def test_a_node_that_was_down_before_a_start_is_up_after_its_first_check() -> No
     unsure = {}
     for health in (Verdict.UNKNOWN, Verdict.UP):
         states = dict.fromkeys(view.states, state(health))
-        found = Conditions().evaluate(replace(view, states=states), [key])
+        found = Conditions().evaluate(with_states(view, states), [key])
         assert key not in found.values
         unsure[health] = found.unsure
     assert unsure == {Verdict.UNKNOWN: {key}, Verdict.UP: set()}

@@ -26,7 +26,7 @@ from rrdns.features.alerts.model import AlertSettings
 from rrdns.features.alerts.service import Alerts
 from rrdns.features.alerts.store import AlertFile
 from rrdns.model.settings import Config
-from rrdns.model.targets import Check, Health, TargetKey, Verdict
+from rrdns.model.targets import Verdict
 from rrdns.web.view import Cluster, View
 
 UP, DOWN = Verdict.UP, Verdict.DOWN
@@ -345,7 +345,6 @@ def member(name: str, *alert_senders: str, alone: bool = False) -> Cluster:
             one: (float(at), "0", "majority") for at, one in enumerate(("ns9", *alert_senders))
         },
         votes={},
-        healths={TargetKey("192.0.2.21", 25, Check.EHLO): Health.DOWN},
         since={},
         name_taken=False,
         alert_senders=frozenset(alert_senders),

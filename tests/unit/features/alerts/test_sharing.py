@@ -33,7 +33,6 @@ def sharing(name: str, votes: dict[str, list[str]], **more: object) -> Sharing:
             each: {TargetKey(address, 25, Check.EHLO): Verdict.UP for address in addresses}
             for each, addresses in votes.items()
         },
-        healths={},
         since={},
         name_taken=False,
         alert_senders=frozenset(votes),

@@ -1,13 +1,13 @@
 import pytest
+from support.worlds.assessments import Assessed
 
-from rrdns.features.cluster.quorum import decide, disagreement, pooled, pooled_damping
-from rrdns.model.conditions import Condition
+from rrdns.features.cluster.quorum import decide, disagreement, pooled
+from rrdns.model.assessment import Assessment
 from rrdns.model.targets import (
     ALL,
     ANY,
     MAJORITY,
     Check,
-    Health,
     ProbeResult,
     Quorum,
     Reason,
@@ -48,11 +48,11 @@ def test_more_than_half_of_three_are_two() -> None:
 
 
 def test_a_target_without_votes_keeps_its_own_state() -> None:
-    own = {ONE: Health.UP, TWO: Health.PENDING}
-    ballots = [{ONE: UP}, {ONE: DOWN}, {ONE: DOWN}]
-    assert pooled(own, ballots, MAJORITY) == {ONE: Health.DOWN, TWO: Health.PENDING}
+    own = {ONE: Assessed.UP, TWO: Assessed.PENDING}
+    ballots = {"a": {ONE: UP}, "b": {ONE: DOWN}, "c": {ONE: DOWN}}
+    assert pooled(own, ballots, {}, MAJORITY) == {ONE: Assessed.DOWN, TWO: Assessed.PENDING}
     # Votes on targets that this server does not check are ignored.
-    assert pooled({}, ballots, MAJORITY) == {}
+    assert pooled({}, ballots, {}, MAJORITY) == {}
 
 
 def test_servers_disagree_where_votes_differ() -> None:
@@ -68,7 +68,7 @@ def test_servers_disagree_where_votes_differ() -> None:
 )  # fmt: skip
 def test_the_quorum_decides_about_flap_damping(wanting, quorum, is_damped):
     key = TargetKey("192.0.2.1", 25, Check.EHLO)
-    own = {key: Condition(was_busy=True, is_damped="a" in wanting)}
+    own = {key: Assessment(UP, was_busy=True, is_damped="a" in wanting)}
     votes = {name: {key: Verdict.UP} for name in "abc"}
-    found = pooled_damping(own, votes, {name: {key} for name in wanting}, quorum)
-    assert found == {key: Condition(was_busy=True, is_damped=is_damped)}
+    found = pooled(own, votes, {name: {key} for name in wanting}, quorum)
+    assert found == {key: Assessment(UP, was_busy=True, is_damped=is_damped)}

@@ -9,6 +9,7 @@ from pathlib import Path
 from unittest.mock import AsyncMock
 
 import pytest
+from support.worlds.assessments import Assessed, fast_step, labels
 
 from rrdns.config.files.loader import load
 from rrdns.features.cluster import membership
@@ -18,11 +19,10 @@ from rrdns.features.cluster.overrides import SharedOverrides
 from rrdns.features.cluster.pool import Pool
 from rrdns.features.cluster.quorum import Votes
 from rrdns.features.cluster.service import ClusterMember
-from rrdns.health.state import TargetState, step
-from rrdns.model.targets import Health, ProbeResult, ProbeSettings, Reason, TargetKey, Verdict
+from rrdns.health.state import TargetState
+from rrdns.model.targets import ProbeResult, ProbeSettings, Reason, TargetKey, Verdict
 from rrdns.prober.messages import Report
 from rrdns.service.checks import NodeChecks
-from rrdns.service.conditions import TargetConditions
 from rrdns.service.overrides import OperatorOverrides
 from rrdns.service.publisher import Publisher
 
@@ -79,17 +79,19 @@ class Server:
         operator_overrides = OperatorOverrides(publisher, lambda: None)
         self.publisher = publisher
         self.checks = checking.checks
-        checking._watch(added_by_reload=False)
-        self.part = ClusterMember(
-            publisher, checking, TargetConditions(publisher), operator_overrides, lambda: None
-        )
+        checking._watch(is_reload=False)
+        self.part = ClusterMember(publisher, checking, operator_overrides, lambda: None)
         self.one, self.two = self.checks.states
 
     def see(self, key: TargetKey, result: ProbeResult) -> TargetState:
         """Apply one health check result to a target, and return its new state."""
-        state = step(self.checks.states[key], result, 1.0, ProbeSettings())
+        state = fast_step(self.checks.states[key], result, 1.0, ProbeSettings())
         self.checks._enter({key: state})
+        self.part.observe({key: state})
         return state
+
+    def decided(self):
+        return labels(self.part.decide(self.checks.assessments()))
 
 
 @pytest.fixture
@@ -136,11 +138,11 @@ async def test_the_votes_of_all_decide_until_a_server_is_alone(server: Server) -
     for key in (server.one, server.two):
         server.see(key, OK)
     others.others = {"ns2": {server.one: Verdict.DOWN}, "ns3": {server.one: Verdict.DOWN}}
-    assert server.part.healths() == {server.one: Health.DOWN, server.two: Health.UP}
+    assert server.decided() == {server.one: "down", server.two: "up"}
     # A server that is cut off from etcd may have a broken network itself, so the last votes apply
     # until it has checked every node again.
     others.alone = True
-    assert server.part.healths()[server.one] is Health.DOWN
+    assert server.decided()[server.one] == "down"
 
 
 async def test_a_node_that_returns_first_is_not_answered_alone(server: Server) -> None:
@@ -150,11 +152,11 @@ async def test_a_node_that_returns_first_is_not_answered_alone(server: Server) -
             server.see(key, REFUSED)
     others.others = {name: dict.fromkeys(others.own, Verdict.UP) for name in ("ns2", "ns3")}
     others.alone = True
-    assert set(server.part.healths().values()) == {Health.DOWN}
+    assert set(server.decided().values()) == {"down"}
     # Queue a health check report that the event loop has not processed yet.
-    up = replace(server.checks.states[server.one], verdict=Verdict.UP)
+    up = replace(server.checks.states[server.one], assessment=Assessed.UP)
     server.checks._reports.waiting.append(Report({server.one: up}, {}, 0, (), ()))
-    assert set(server.part.healths().values()) == {Health.UP}
+    assert set(server.decided().values()) == {"up"}
 
 
 async def test_a_different_quorum_is_logged_once(

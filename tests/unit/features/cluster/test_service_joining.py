@@ -9,6 +9,7 @@ from pathlib import Path
 
 import pytest
 from support.waiting import until
+from support.worlds.assessments import labels
 from support.worlds.tables import CONFIGURATION, configure
 
 from rrdns.features.cluster import membership as module
@@ -17,10 +18,9 @@ from rrdns.features.cluster.override_records import Record
 from rrdns.features.cluster.service import ClusterMember
 from rrdns.features.cluster.store import SharedOverridesFile
 from rrdns.model.settings import Config
-from rrdns.model.targets import Health, Verdict
+from rrdns.model.targets import Verdict
 from rrdns.selection.overrides import OverrideRequest
 from rrdns.service.checks import NodeChecks
-from rrdns.service.conditions import TargetConditions
 from rrdns.service.overrides import OperatorOverrides
 from rrdns.service.publisher import Publisher
 
@@ -39,7 +39,7 @@ class Stage:
 
     def __init__(self, config: Config, directory: Path) -> None:
         self.publisher = Publisher(config)
-        checking = NodeChecks(
+        self.checking = checking = NodeChecks(
             self.publisher, lambda: None, asyncio.Event(), lambda: pytest.fail("no")
         )
         self.operator_overrides = OperatorOverrides(self.publisher, lambda: None)
@@ -47,7 +47,6 @@ class Stage:
         self.cluster_member = ClusterMember(
             self.publisher,
             checking,
-            TargetConditions(self.publisher),
             self.operator_overrides,
             lambda: self.file,
         )
@@ -60,7 +59,8 @@ class Stage:
         return None if shown is None else shown.name
 
     def goes_by_its_own_checks(self) -> bool:
-        return set(self.cluster_member.healths().values()) == {Health.PENDING}
+        decided = self.cluster_member.decide(self.checking.checks.assessments())
+        return set(labels(decided).values()) == {"pending"}
 
 
 @pytest.fixture

@@ -5,10 +5,11 @@ from typing import Any
 
 from rich.console import Console
 from support.wire.metrics_page import samples
+from support.worlds.assessments import Assessed
 from support.worlds.views import UNIX_NOW, cluster
 
 from rrdns.cli.tables import render
-from rrdns.model.targets import Health, Verdict
+from rrdns.model.targets import Verdict
 from rrdns.web.status import status, summary
 from rrdns.web.status_page import render as page_of
 from rrdns.web.view import Cluster, View
@@ -26,11 +27,14 @@ def _view(**changes: Any) -> View:
         quorum="majority",
         members=MEMBERS,
         votes={"ns1": {keys[0]: Verdict.DOWN}, "ns2": {keys[0]: Verdict.UP}},
-        healths={keys[0]: Health.UP, keys[1]: Health.PENDING},
         since={keys[0]: UNIX_NOW - 5},
         name_taken=False,
     )
-    return replace(view, cluster=made._replace(**changes))
+    return replace(
+        view,
+        assessments={keys[0]: Assessed.UP, keys[1]: Assessed.PENDING},
+        cluster=made._replace(**changes),
+    )
 
 
 def test_the_status_has_votes_and_their_result() -> None:

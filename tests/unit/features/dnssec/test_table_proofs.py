@@ -5,6 +5,7 @@ from dataclasses import replace
 import pytest
 from support.stages.executors import Maker
 from support.wire.queries import make_query, opt
+from support.worlds.assessments import Assessed
 from support.worlds.signing import signed
 from support.worlds.tables import TCP4, UDP4, configure, expected, rcode
 
@@ -14,7 +15,6 @@ from rrdns.model.names import from_text
 from rrdns.model.rrtypes import NOERROR, NXDOMAIN, TXT
 from rrdns.model.shards import differing
 from rrdns.model.snapshot import Snapshot
-from rrdns.model.targets import Health
 from rrdns.model.zones import RRset
 from rrdns.selection.snapshot import make_snapshot
 from rrdns.table.compiler import compile_table
@@ -96,7 +96,7 @@ def test_a_health_change_signs_only_the_affected_hosts(make_executor: Maker) -> 
         (["192.0.2.11"], {"mx1.example.com.", MX3}),
         (["192.0.2.11", "192.0.2.21"], {"mx1.example.com.", MX3}),
     ):
-        healths = {keys[address]: Health.DOWN for address in down}
+        healths = {keys[address]: Assessed.DOWN for address in down}
         before, snapshot = table, make_snapshot(CONFIG, healths, previous=table.snapshot)
         table = compile_table(following(snapshot, before.snapshot), 2, before)
         assert set(differing(before.names, table.names)) == set(map(from_text, names))
@@ -109,7 +109,9 @@ def test_a_health_change_signs_only_the_affected_hosts(make_executor: Maker) -> 
 
 
 def test_proofs_follow_when_a_host_loses_a_family(make_executor: Maker) -> None:
-    ipv6 = {one.key: Health.DOWN if ":" in one.address else Health.UP for one in targets_of(CONFIG)}
+    ipv6 = {
+        one.key: Assessed.DOWN if ":" in one.address else Assessed.UP for one in targets_of(CONFIG)
+    }
     snapshot = following(make_snapshot(CONFIG, ipv6, previous=SNAPSHOT), SNAPSHOT)
     table = compile_table(snapshot, 2, TABLE)
     for name in (*THERE, *ABSENT):

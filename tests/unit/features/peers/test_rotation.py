@@ -9,6 +9,7 @@ from pathlib import Path
 
 import pytest
 from support.servers.answering import Answering, answering
+from support.worlds.assessments import Assessed
 from support.worlds.configurations import load_text
 
 from rrdns.dns.options import Transport
@@ -16,7 +17,7 @@ from rrdns.features.peers.comparison import Question, in_words, local_answer, pe
 from rrdns.features.peers.model import Kind
 from rrdns.model.names import from_text
 from rrdns.model.rrtypes import A
-from rrdns.model.targets import Health, Override, Verdict
+from rrdns.model.targets import Override, Verdict
 from rrdns.selection.snapshot import make_snapshot
 
 HOST = Question(Kind.HOST, from_text("mx1.example.com"), A)
@@ -82,13 +83,13 @@ async def test_one_drain_among_200_nodes_is_the_only_difference(
 async def test_a_host_that_fails_open_one_address_at_a_time(tmp_path: Path, method: str) -> None:
     config = _config(tmp_path, "round-robin")
     first, second = config.hosts()
-    healths = {each.target.key: Health.DOWN for each in first.members}
-    healths[second.members[0].target.key] = Health.UP
+    healths = {each.target.key: Assessed.DOWN for each in first.members}
+    healths[second.members[0].target.key] = Assessed.UP
     failing = make_snapshot(config, healths)
     answer = failing.answers[HOST[1:]]
     assert answer.selection.one_at_a_time
     assert await _difference(failing, failing) == set()
-    one_up = make_snapshot(config, {**healths, first.members[5].target.key: Health.UP})
+    one_up = make_snapshot(config, {**healths, first.members[5].target.key: Assessed.UP})
     assert len(await _difference(one_up, failing)) == 199
     if method == "sampled":
         (member,) = answer.selection.for_secondaries

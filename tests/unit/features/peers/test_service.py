@@ -16,7 +16,7 @@ from rrdns.features.peers import service as others
 from rrdns.features.peers.model import Kind, PeerState
 from rrdns.features.peers.service import PeerMonitor
 from rrdns.features.peers.watch import OpenDifference
-from rrdns.health.state import lapse_seconds
+from rrdns.health.check_state import valid_seconds
 from rrdns.model.endpoints import Endpoint
 from rrdns.model.targets import ProbeSettings, Verdict
 from rrdns.selection.overrides import OverrideRequest
@@ -84,7 +84,7 @@ async def test_a_drain_and_a_forgotten_reload_are_reported(
 
 def test_a_server_that_missed_a_change_alerts_within_two_minutes() -> None:
     """The worst case: the peer has the change, and lagging health checks could explain it."""
-    seconds = others._ROUND_SECONDS + lapse_seconds(ProbeSettings()) + others._CONFIRM_SECONDS
+    seconds = others._ROUND_SECONDS + valid_seconds(ProbeSettings()) + others._CONFIRM_SECONDS
     seconds += (
         Conditions().after_seconds("RrdnsServersDiffer") + EVALUATION_SECONDS + TOGETHER_SECONDS
     )

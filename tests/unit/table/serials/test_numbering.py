@@ -6,6 +6,7 @@ from functools import partial
 from itertools import product
 
 import pytest
+from support.worlds.assessments import Assessed
 from support.worlds.signing import DAY, USED, signed
 from support.worlds.signing import NOW as SIGNED_AT
 from support.worlds.tables import CONFIGURATION, configure
@@ -17,7 +18,6 @@ from rrdns.model.packed_zones import contents_of, pack
 from rrdns.model.serials import is_newer
 from rrdns.model.settings import Config
 from rrdns.model.snapshot import Snapshot
-from rrdns.model.targets import Health
 from rrdns.model.zones import Contents, Zone
 from rrdns.selection.snapshot import make_snapshot
 from rrdns.table.serials.configuration import above
@@ -135,7 +135,7 @@ CONFIG = configure(CONFIGURATION)
 
 def served(config: Config = CONFIG, down: str = "") -> Snapshot:
     healths = {
-        target.key: Health.DOWN if target.address == down else Health.UP
+        target.key: Assessed.DOWN if target.address == down else Assessed.UP
         for target in targets_of(config)
     }
     return make_snapshot(config, healths)

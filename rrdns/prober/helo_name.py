@@ -7,7 +7,7 @@ from contextlib import suppress
 from rrdns.model.names import is_mail_domain
 
 
-class HostName:
+class HeloName:
     """Looks up this machine's FQDN in the background; `text` is None until it is known.
 
     The resolver may be slow or, at boot, depend on rrdns itself. Probes do not wait for it: they

@@ -11,13 +11,14 @@ import pytest
 from support.smtp.peers import script
 from support.stages.service import GREETS, REFUSES, Peers
 from support.waiting import until
+from support.worlds.assessments import fast_step, fresh, labels
 
-from rrdns.health.state import TargetState, new_state, step
-from rrdns.model.targets import Health, ProbeResult, ProbeSettings, Reason, Target, Verdict
-from rrdns.prober import checks as module
-from rrdns.prober.checks import Checks
+from rrdns.health.state import TargetState
+from rrdns.model.targets import ProbeResult, ProbeSettings, Reason, Target, Verdict
+from rrdns.prober import supervisor as module
 from rrdns.prober.messages import Line, Report
 from rrdns.prober.spawn import CheckerProcess, spawn_checker
+from rrdns.prober.supervisor import Supervisor
 
 ONE, TWO = "127.0.4.31", "127.0.4.32"
 BUSY = script(b"421 busy\r\n")
@@ -26,10 +27,10 @@ BUSY = script(b"421 busy\r\n")
 @asynccontextmanager
 async def checking(
     peers: Peers, *addresses: str
-) -> AsyncIterator[tuple[Checks, list[dict[str, Health]]]]:
-    """Run health checks on addresses; yield the `Checks` and the states after each change."""
-    changes: list[dict[str, Health]] = []
-    checks = Checks(spawn_checker, lambda: changes.append(healths(checks)))
+) -> AsyncIterator[tuple[Supervisor, list[dict[str, str]]]]:
+    """Run health checks on addresses; yield the `Supervisor` and the states after each change."""
+    changes: list[dict[str, str]] = []
+    checks = Supervisor(spawn_checker, lambda: changes.append(healths(checks)))
     watch(checks, peers, *addresses)
     await checks.start()
     try:
@@ -38,16 +39,16 @@ async def checking(
         await checks.close()
 
 
-def watch(checks: Checks, peers: Peers, *addresses: str, added_by_reload: bool = False) -> None:
+def watch(checks: Supervisor, peers: Peers, *addresses: str, is_reload: bool = False) -> None:
     settings = ProbeSettings(
         port=peers.port, interval_seconds=0.1, fast_interval_seconds=0.05, fall=1, rise=1
     )
     targets = [Target(address, settings) for address in addresses]
-    checks.watch(targets, {}, added_by_reload=added_by_reload, concurrency=9, user=None)
+    checks.watch(targets, {}, is_reload=is_reload, concurrency=9, user=None)
 
 
-def healths(checks: Checks) -> dict[str, Health]:
-    return {key.address: health for key, health in checks.healths().items()}
+def healths(checks: Supervisor) -> dict[str, str]:
+    return {key.address: health for key, health in labels(checks.assessments()).items()}
 
 
 @pytest.fixture
@@ -62,27 +63,27 @@ async def peers() -> AsyncIterator[Peers]:
 async def test_verdicts_come_at_once_and_failures_are_counted(peers: Peers) -> None:
     async with checking(peers, ONE, TWO) as (checks, changes):
         await checks.first_round(60)
-        assert healths(checks) == {ONE: Health.UP, TWO: Health.DOWN}
+        assert healths(checks) == {ONE: "up", TWO: "down"}
         assert changes
         peers.handlers[TWO] = GREETS
-        await until(lambda: healths(checks)[TWO] is Health.UP)
+        await until(lambda: healths(checks)[TWO] == "up")
         [(key, reason)] = checks.failures
         assert (key.address, reason) == (TWO, Reason.REJECTED)
-        assert checks.states[key].last is not None
+        assert checks.states[key].fast.last is not None
         assert list(checks.troubles()) == []
         # An unchanged request is not sent to the checker again.
         known = checks.states
         watch(checks, peers, ONE, TWO)
         assert checks.states is known
-        watch(checks, peers, ONE, added_by_reload=True)
+        watch(checks, peers, ONE, is_reload=True)
         assert (list(healths(checks)), checks.failures) == ([ONE], {})
 
 
 async def test_a_first_round_has_an_end(peers: Peers) -> None:
-    checks = Checks(spawn_checker, lambda: None)
-    watch(checks, peers, ONE, added_by_reload=True)
+    checks = Supervisor(spawn_checker, lambda: None)
+    watch(checks, peers, ONE, is_reload=True)
     await checks.first_round(0.01)
-    assert healths(checks) == {ONE: Health.PENDING}
+    assert healths(checks) == {ONE: "pending"}
 
 
 async def test_a_new_checker_continues_from_the_known_states(
@@ -94,15 +95,15 @@ async def test_a_new_checker_continues_from_the_known_states(
         os.kill(checks._process.pid, signal.SIGKILL)
         await until(lambda: list(checks.troubles()), "the loss is reported")
         await until(lambda: not list(checks.troubles()), "another checker")
-        assert healths(checks) == {ONE: Health.UP, TWO: Health.DOWN}
+        assert healths(checks) == {ONE: "up", TWO: "down"}
         assert changes == []
         peers.handlers[ONE] = BUSY
-        await until(lambda: healths(checks)[ONE] is Health.DOWN, "the new one checks")
+        await until(lambda: healths(checks)[ONE] == "down", "the new one checks")
     assert "event=checker_lost" in caplog.text
 
 
 async def test_its_troubles_and_its_log_are_reported(caplog: pytest.LogCaptureFixture) -> None:
-    checks = Checks(spawn_checker, lambda: None)
+    checks = Supervisor(spawn_checker, lambda: None)
     lines = (Line("rrdns.a", 40, 1.0, "event=a", "Traceback"), Line("rrdns.a", 10, 1.0, "b", None))
     checks._process = CheckerProcess(1, socket.socket())
     checks._take(Report({}, {}, 2, ("the checks are slow",), lines))
@@ -135,10 +136,10 @@ async def test_a_checker_without_memory_is_replaced_and_fails_no_node(peers: Pee
         resource.prlimit(starved, resource.RLIMIT_DATA, (4096, resource.RLIM_INFINITY))
         [target] = checks._watch.targets
         words = {target.key: "much to remember " * 1_000_000}
-        checks.watch([target], words, added_by_reload=False, concurrency=9, user=None)
+        checks.watch([target], words, is_reload=False, concurrency=9, user=None)
         await until(lambda: checks._process.pid != starved, "another checker")
         await until(lambda: not list(checks.troubles()), "its report")
-        assert (healths(checks), changes) == ({ONE: Health.UP}, [])
+        assert (healths(checks), changes) == ({ONE: "up"}, [])
 
 
 async def test_a_checker_has_its_time_to_start(
@@ -164,27 +165,27 @@ async def test_verdicts_lapse_while_there_is_no_checker(
     monkeypatch.setattr(module, "spawn_checker", fails)
     monkeypatch.setattr(module, "_POLL_SECONDS", 0.01)
     monkeypatch.setattr(module, "_AGAIN_SECONDS", 0.01)
-    monkeypatch.setattr(module, "lapse", _lapse)
+    monkeypatch.setattr(module, "expired", _lapse)
     async with checking(peers, TWO) as (checks, _):
         monkeypatch.setattr(module, "_SILENT_POLLS", 1000)
         await checks.first_round(60)
         monkeypatch.setattr(module, "_SILENT_POLLS", 3)
         os.kill(checks._process.pid, signal.SIGKILL)
-        await until(lambda: healths(checks) == {TWO: Health.UNKNOWN}, "the verdict lapses")
+        await until(lambda: healths(checks) == {TWO: "unknown"}, "the verdict lapses")
         await until(lambda: list(checks.troubles()), "the loss is reported")
         missing = "event=checker_missing: no more processes"
         await until(lambda: missing in caplog.text, "a try to start another one")
 
 
 def _lapse(state: TargetState, now: float, _: ProbeSettings) -> TargetState:
-    return new_state(now) if state.last else state
+    return fresh(now) if state.fast.last else state
 
 
 async def test_restored_states_are_used_at_startup(peers: Peers) -> None:
-    checks = Checks(spawn_checker, lambda: None)
+    checks = Supervisor(spawn_checker, lambda: None)
     watch(checks, peers, ONE)
     [key] = checks.states
-    down = step(new_state(1.0), ProbeResult(Reason.BUSY), 2.0, ProbeSettings(fall=1))
+    down = fast_step(fresh(1.0), ProbeResult(Reason.BUSY), 2.0, ProbeSettings(fall=1))
     checks.restore({key: down, key._replace(address=TWO): down})
-    assert healths(checks) == {ONE: Health.DOWN}
+    assert healths(checks) == {ONE: "down"}
     assert checks.states[key].verdict is Verdict.DOWN

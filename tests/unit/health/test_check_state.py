@@ -4,20 +4,18 @@ from dataclasses import replace
 
 import pytest
 
-from rrdns.health import combined
-from rrdns.health.combined import cautions, configured, failure, inherited, passed, step_slow
-from rrdns.health.events import describe_change, describe_warning
-from rrdns.health.state import health, lapse, new_state, next_interval_seconds, step
-from rrdns.health.votes import vote
-from rrdns.health.watched import watch
+from rrdns.health import state as module
+from rrdns.health.check_state import noticing_seconds, valid_seconds
+from rrdns.health.events import change_events
+from rrdns.health.state import carried_over, configured, expired, new_state, next_seconds, step
+from rrdns.health.watched import WatchedTarget
 from rrdns.model.targets import (
     AgentSettings,
     Caution,
     Check,
     CheckKind,
+    CheckWarning,
     CommandSettings,
-    Health,
-    Outcome,
     ProbeResult,
     ProbeSettings,
     Reason,
@@ -45,14 +43,11 @@ NOTHING = ProbeResult(Reason.INCONCLUSIVE)
 
 def after(state, kind, *results, now=1.0, settings=SETTINGS):
     for result in results:
-        if kind is FAST:
-            state = step(state, result, now, settings)
-        else:
-            state = step_slow(state, kind, Outcome(result), now, settings)
+        state = step(state, kind, result, now, settings)
     return state
 
 
-UP = after(configured(new_state(0), SETTINGS, 0), FAST, OK)
+UP = after(new_state(SETTINGS, 0), FAST, OK)
 for _kind in (TRANSACTION, AGENT, COMMAND):
     UP = after(UP, _kind, FILTERS)
 
@@ -84,80 +79,84 @@ for _kind in (TRANSACTION, AGENT, COMMAND):
 )
 def test_the_verdict_after_results_of_a_slow_check(kind, results, verdict):
     state = after(UP, kind, *results)
-    assert (state.verdict, vote(state)) == (verdict, verdict)
+    assert (state.verdict, state.assessment.vote) == (verdict, verdict)
 
 
 def test_only_the_check_that_failed_brings_a_target_back():
     down = after(UP, TRANSACTION, REFUSES, REFUSES, now=5)
-    assert "failed=transaction result=refuses_mail" in describe_change(UP, down)
+    [(_, event)] = change_events("", UP, down)
+    assert "failed=transaction result=refuses_mail" in event
     state = after(after(down, FAST, DEAD, DEAD), AGENT, OK)
-    assert [each.check for each in combined.failures(state)] == [FAST, TRANSACTION]
+    assert list(state.failed) == [FAST, TRANSACTION]
     state = after(state, FAST, OK, OK, OK)
-    assert (state.verdict, state.since, failure(state)) == (Verdict.DOWN, 5, (TRANSACTION, REFUSES))
-    assert passed(state) == [FAST, AGENT, COMMAND]
-    assert next_interval_seconds(state, SETTINGS) == 3
+    assert (state.verdict, state.since) == (Verdict.DOWN, 5)
+    assert {kind: check.failure for kind, check in state.failed.items()} == {TRANSACTION: REFUSES}
+    assert module.tested(state, SETTINGS) == ["tcp", "banner", "ehlo", "agent", "command"]
+    assert next_seconds(state, FAST, SETTINGS) == 3
     assert configured(state, replace(SETTINGS, transaction=None), 9).verdict is Verdict.UP
 
 
 def test_a_failure_is_confirmed_quickly():
     def pace(*results):
-        return combined.next_slow_seconds(after(UP, TRANSACTION, *results), TRANSACTION, SETTINGS)
+        return next_seconds(after(UP, TRANSACTION, *results), TRANSACTION, SETTINGS)
 
     assert [pace(), pace(REFUSES), pace(REFUSES, REFUSES)] == [30, 2, 30]
     assert [pace(REFUSES, REFUSES, OK), pace(LIMITED), pace(LIMITED, LIMITED)] == [0.5, 60, 60]
 
 
 def test_a_target_that_a_reload_added_waits_for_all_checks():
-    state = after(configured(new_state(0, added_by_reload=True), SETTINGS, 0), FAST, OK)
+    state = after(new_state(SETTINGS, 0, is_pending=True), FAST, OK)
     state = after(after(after(state, AGENT, NOTHING), COMMAND, OK), TRANSACTION, REFUSES)
-    assert health(state) is Health.PENDING
-    assert health(after(state, TRANSACTION, OK)) is Health.UP
+    assert state.assessment.label == "pending"
+    assert after(state, TRANSACTION, OK).assessment.label == "up"
 
 
 def test_only_passed_checks_are_listed():
     steps = ["tcp", "banner", "ehlo", "mail", "rcpt", "gtube", "agent", "command"]
-    assert combined.tested(UP, SETTINGS) == steps
-    assert "gtube" not in combined.tested(after(UP, TRANSACTION, OK), SETTINGS)
-    assert "mail" not in combined.tested(after(UP, TRANSACTION, GREYLISTED), SETTINGS)
-    assert "rcpt" not in combined.tested(UP, replace(SETTINGS, transaction=TransactionSettings()))
-    assert combined.tested(after(UP, FAST, DEAD, DEAD), SETTINGS) == []
+    assert module.tested(UP, SETTINGS) == steps
+    assert "gtube" not in module.tested(after(UP, TRANSACTION, OK), SETTINGS)
+    assert "mail" not in module.tested(after(UP, TRANSACTION, GREYLISTED), SETTINGS)
+    assert "rcpt" not in module.tested(UP, replace(SETTINGS, transaction=TransactionSettings()))
+    assert module.tested(after(UP, FAST, DEAD, DEAD), SETTINGS) == []
 
 
 def test_slow_checks_work_without_a_fast_one():
     settings = ProbeSettings(check=Check.NONE, agent=AgentSettings())
-    state = configured(new_state(0), settings, 0)
-    assert (state.verdict, vote(state), passed(state)) == (Verdict.UP, None, [])
+    state = new_state(settings, 0)
+    assert (state.verdict, state.assessment.vote, module.tested(state, settings)) == (
+        Verdict.UP,
+        None,
+        [],
+    )
     down = after(state, AGENT, ProbeResult(Reason.AGENT_DOWN), settings=settings)
-    assert vote(down) is Verdict.DOWN
-    assert combined.noticing_seconds(settings) == 3 + 2 * 5
+    assert down.assessment.vote is Verdict.DOWN
+    assert noticing_seconds(settings) == 3 + 2 * 5
 
 
 def test_a_rate_limit_slows_the_fast_check_down_and_removes_nothing():
     states = [after(UP, FAST, *[LIMITED] * count) for count in range(5)]
-    assert [next_interval_seconds(state, SETTINGS) for state in states] == [3, 6, 12, 15, 15]
+    assert [next_seconds(state, FAST, SETTINGS) for state in states] == [3, 6, 12, 15, 15]
     state = states[2]
-    assert lapse(state, 100, SETTINGS).verdict is Verdict.UP
-    assert lapse(state, 200, SETTINGS).verdict is Verdict.UNKNOWN
-    [warning] = cautions(after(state, FAST, OK, now=300))
-    assert describe_warning(warning) == (
-        'kind=fast warning=rate_limited text="421 too many connections from us"'
-    )
+    assert expired(state, 100, SETTINGS).verdict is Verdict.UP
+    assert expired(state, 200, SETTINGS).verdict is Verdict.UNKNOWN
+    warning = CheckWarning(Caution.RATE_LIMITED, "421 too many connections from us")
+    assert after(state, FAST, OK, now=300).warnings == [(FAST, warning)]
     state = after(state, FAST, OK, now=301)
-    assert next_interval_seconds(state, SETTINGS) == 6
-    assert cautions(after(state, FAST, OK, now=601)) == []
+    assert next_seconds(state, FAST, SETTINGS) == 6
+    assert after(state, FAST, OK, now=601).warnings == []
 
 
 def test_a_slowed_target_is_not_stuck():
-    watched = watch(Target("192.0.2.1", SETTINGS), "", after(UP, FAST, LIMITED), 0)
-    assert [watched.is_stuck(watched.holds_seconds + late) for late in (5, 7)] == [False, True]
+    watched = WatchedTarget(Target("192.0.2.1", SETTINGS), "", after(UP, FAST, LIMITED), 0)
+    assert [watched.is_stuck(valid_seconds(SETTINGS) + late) for late in (5, 7)] == [False, True]
     assert watched.node == "192.0.2.1"
 
 
 def test_warnings_are_hidden_while_the_node_is_dead():
-    state = step_slow(UP, AGENT, Outcome(NOTHING, Caution.AGENT_UNREACHABLE, "x"), 1, SETTINGS)
+    state = after(UP, AGENT, replace(NOTHING, warning=CheckWarning(Caution.AGENT_UNREACHABLE, "x")))
     state = after(state, TRANSACTION, LIMITED)
-    assert [each.caution for each in cautions(state)] == ["rate_limited", "agent_unreachable"]
-    assert cautions(after(state, FAST, DEAD, DEAD)) == []
+    assert [each.caution for _, each in state.warnings] == ["rate_limited", "agent_unreachable"]
+    assert after(state, FAST, DEAD, DEAD).warnings == []
 
 
 @pytest.mark.parametrize("change", [{"check": Check.BANNER}, {"port": 26}])
@@ -166,23 +165,23 @@ def test_a_changed_check_or_port_keeps_a_dead_node_out(change):
     new = Target("192.0.2.1", replace(SETTINGS, **change))
 
     def heir(state, target=new):
-        heirs = inherited({old.key: state}, [target, other], 5, added_by_reload=True)
-        assert list(heirs) == [target.key]
+        heirs = carried_over({old.key: state}, [target, other], 5, is_reload=True)
+        assert heirs[other.key] == new_state(SETTINGS, 5, is_pending=True)
         return heirs[target.key]
 
     dead = after(UP, FAST, DEAD, DEAD)
-    assert health(heir(dead)) is Health.DOWN
-    assert (health(heir(UP)), heir(UP).refused_samples) == (Health.PENDING, {Sample.GTUBE})
-    assert health(heir(dead, Target("192.0.2.1", ProbeSettings(check=Check.NONE)))) is Health.UP
+    assert heir(dead).assessment.label == "down"
+    assert heir(UP), heir(UP).refused_samples.assessment.label == ("pending", {Sample.GTUBE})
+    assert heir(dead, Target("192.0.2.1", ProbeSettings(check=Check.NONE))).assessment.label == "up"
 
 
 def test_a_probe_is_overdue_when_it_takes_longer_than_the_last():
     slow = ProbeResult(Reason.OK, seconds={"banner": 6.0})
-    watched = watch(Target("192.0.2.1", SETTINGS), "", after(UP, FAST, slow), 0)
+    watched = WatchedTarget(Target("192.0.2.1", SETTINGS), "", after(UP, FAST, slow), 0)
     assert [watched.is_overdue(seconds) for seconds in (0.1, 6.2, 6.5)] == [False, False, True]
 
 
 def test_a_greeting_at_the_timeout_does_not_bring_a_node_back():
-    watched = watch(Target("192.0.2.1", SETTINGS), "", after(UP, FAST, DEAD, DEAD), 0)
+    watched = WatchedTarget(Target("192.0.2.1", SETTINGS), "", after(UP, FAST, DEAD, DEAD), 0)
     results = [ProbeResult(Reason.OK, seconds={"banner": seconds}) for seconds in (9.49, 8)]
     assert [watched.judged(each, 9, {}).reason for each in results] == [Reason.TIMEOUT, Reason.OK]

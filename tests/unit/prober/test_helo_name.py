@@ -6,13 +6,13 @@ import threading
 import pytest
 from support.waiting import wait_until
 
-from rrdns.prober import hostname
-from rrdns.prober.hostname import HostName
+from rrdns.prober import helo_name
+from rrdns.prober.helo_name import HeloName
 
 
 def test_a_full_name_is_known_at_once(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(socket, "gethostname", lambda: "mx.example.com")
-    assert HostName().text == "mx.example.com"
+    assert HeloName().text == "mx.example.com"
 
 
 def test_a_short_name_is_completed_by_a_resolver_that_may_be_slow(
@@ -25,8 +25,8 @@ def test_a_short_name_is_completed_by_a_resolver_that_may_be_slow(
         return "mx.example.com"
 
     monkeypatch.setattr(socket, "gethostname", lambda: "mx")
-    monkeypatch.setattr(hostname, "full_host_name", resolve)
-    name = HostName()
+    monkeypatch.setattr(helo_name, "full_host_name", resolve)
+    name = HeloName()
     assert name.text is None
     answered.set()
     wait_until(lambda: name.text == "mx.example.com", 60, "the name")

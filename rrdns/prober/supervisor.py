@@ -10,20 +10,20 @@ If the server's event loop hangs, a thread publishes new verdicts instead (`repo
 import asyncio
 import logging
 import time
+from collections import Counter
 from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress
 from dataclasses import replace
 
-from rrdns.health.combined import configured, inherited
-from rrdns.health.events import describe_change, describe_key
+from rrdns.health.events import describe_target
 from rrdns.health.isolation import Blindness, blindness
-from rrdns.health.state import TargetState, health, lapse, new_state, unprobed_state
-from rrdns.health.watched import is_probed
-from rrdns.model.snapshot import Unfit
-from rrdns.model.targets import Health, Reason, Target, TargetKey, Verdict
-from rrdns.prober.messages import Line, ProbeNow, Report, Watch
+from rrdns.health.state import TargetState, carried_over, expired, overridden
+from rrdns.model.assessment import Assessment
+from rrdns.model.targets import CheckKind, Reason, Target, TargetKey, Verdict
+from rrdns.prober.messages import Line, Overridden, ProbeNow, Report, Watch
 from rrdns.prober.reports import Reports
 from rrdns.prober.spawn import CheckerProcess, spawn_checker
+from rrdns.prober.state_log import log_changes
 from rrdns.process.tasks import Tasks
 from rrdns.process.threads import run_in_thread
 
@@ -37,40 +37,42 @@ _SILENT_POLLS = 6
 _STARTING_POLLS = 60
 _AGAIN_SECONDS = 1.0
 
-# Receives new states and failed checks; returns whether the DNS answers must be recomputed.
-Observer = Callable[[Mapping[TargetKey, TargetState], Iterable[tuple[TargetKey, Reason]]], bool]
+States = Mapping[TargetKey, TargetState]
 
 
-class Checks:
+class Supervisor:
     """Runs health checks in the checker process, and keeps the state of each target.
 
     Use from one event loop only.
 
     - `spawn` starts the first checker process.
     - `on_states` is called with each batch of new states.
-    - `on_change` is called after `on_states` if an effective state changed.
-    - `on_late` is called in a thread if a state changes while the event loop hangs.
+    - `on_change` is called after `on_states` if something changed that must be published or saved.
+    - `on_late` is called in a thread if an assessment changes while the event loop hangs.
     - `failures` counts failed checks since startup.
     - `voided` counts discarded results since startup.
     - `blind` is set while every check fails with a local error.
     """
 
-    def __init__(self, spawn: Callable[[], CheckerProcess], on_change: Callable[[], None]) -> None:
+    def __init__(
+        self,
+        spawn: Callable[[], CheckerProcess],
+        on_change: Callable[[], None],
+        on_states: Callable[[States], None] = lambda _: None,
+        on_late: Callable[[], None] = lambda: None,
+    ) -> None:
         self.states: dict[TargetKey, TargetState] = {}
-        self.failures: dict[tuple[TargetKey, Reason], int] = {}
+        self.failures: Counter[tuple[TargetKey, Reason]] = Counter()
         self.voided = 0
         self.blind: Blindness | None = None
-        self.on_states: Callable[[Mapping[TargetKey, TargetState]], None] = lambda _: None
-        self.observe: Observer = lambda _states, _failures: False
-        self.on_late: Callable[[], None] = lambda: None
         self._spawn = spawn
         self._process: CheckerProcess
-        self._on_change = on_change
-        self._healths: dict[TargetKey, Health] = {}
-        self._unfit: Unfit = {}
-        self._watch = Watch((), {}, False, 1)
+        self._on_change, self._on_states, self._on_late = on_change, on_states, on_late
+        # Each value stays the same object until it changes, because snapshots compare by identity.
+        self._assessments: dict[TargetKey, Assessment] = {}
+        self._watch = Watch((), {}, 1)
         self._reports = Reports(self._take, self._lost, self._publish_late)
-        self._published_late: Mapping[TargetKey, Health] = {}
+        self._published_late: Mapping[TargetKey, Assessment] = {}
         self._troubles: tuple[str, ...] = ()
         self._silent_polls = 0
         self._reported = False
@@ -79,18 +81,13 @@ class Checks:
         self._tasks = Tasks()
         self._timer: asyncio.TimerHandle | None = None
 
-    def healths(self) -> dict[TargetKey, Health]:
-        """Return each target's effective state, including unprocessed reports. Thread-safe."""
-        healths = self._healths.copy()
+    def assessments(self) -> dict[TargetKey, Assessment]:
+        """Return each target's assessment, including unprocessed reports. Thread-safe."""
+        assessments = self._assessments.copy()
         for report in tuple(self._reports.waiting):
-            healths |= {
-                key: health(state) for key, state in report.states.items() if key in healths
-            }
-        return healths
-
-    def unfit(self) -> Unfit:
-        """Return, for each target, the hosts that exclude it because of a certificate mismatch."""
-        return self._unfit
+            current = self._current(report.states)
+            assessments |= {key: state.assessment for key, state in current.items()}
+        return assessments
 
     def troubles(self) -> Iterable[str]:
         """Return messages about problems that prevent health checks from producing results."""
@@ -103,59 +100,49 @@ class Checks:
         targets: Iterable[Target],
         used_by: Mapping[TargetKey, str],
         *,
-        added_by_reload: bool,
+        is_reload: bool,
         concurrency: int,
         user: str | None,
     ) -> None:
         """Check exactly these targets; a target with the same key keeps its state."""
-        wanted = {target.key: target for target in targets}
-        request = Watch(
-            tuple(wanted.values()),
-            used_by,
-            added_by_reload,
-            concurrency,
-            user=user,
-            level=logging.getLogger().getEffectiveLevel(),
-        )
+        level = logging.getLogger().getEffectiveLevel()
+        request = Watch(tuple(targets), used_by, concurrency, user=user, level=level)
         if request == self._watch:
             # The targets are unchanged. This is common: zones and domain lists may change every
             # second.
             return
+        self._watch, before = request, self.states
+        self._carry_over(before, is_reload=is_reload)
+        for counter in [counter for counter in self.failures if counter[0] not in self.states]:
+            del self.failures[counter]
+        added = {key: state for key, state in self.states.items() if key not in before}
+        self._reports.send(replace(request, states=added))
+
+    def restore(self, states: States) -> None:
+        """Set the states from before a restart; to be called before `start`."""
+        self._carry_over(states, is_reload=False)
+
+    def _carry_over(self, states: States, *, is_reload: bool) -> None:
+        targets = self._watch.targets
+        self.states = carried_over(states, targets, time.monotonic(), is_reload=is_reload)
+        self._assessments = {key: state.assessment for key, state in self.states.items()}
+
+    def set_overrides(self, overrides: Mapping[TargetKey, Verdict]) -> None:
+        """Record the states that operators have forced; the other targets have no override."""
         now = time.monotonic()
-        fresh = new_state(now, added_by_reload)
-        heirs = inherited(self.states, request.targets, now, added_by_reload=added_by_reload)
-        kept = {**self.states, **heirs}
-        self.states = {
-            key: configured(
-                kept.get(key) or (fresh if is_probed(target) else unprobed_state(now)),
-                target.settings,
-                now,
-            )
-            for key, target in wanted.items()
+        # Take the same step as the checker will, so that the next answers already reflect it.
+        states = {
+            target.key: overridden(state, overrides.get(target.key), now, target.settings)
+            for target in self._watch.targets
+            if (state := self.states[target.key]).override is not overrides.get(target.key)
         }
-        self._healths = {key: health(state) for key, state in self.states.items()}
-        self._unfit = _unfit(self.states)
-        self.failures = {
-            place: count for place, count in self.failures.items() if place[0] in wanted
-        }
-        self._watch = request
-        self._reports.send(replace(request, states=heirs))
+        if states:
+            self._reports.send(Overridden({key: overrides.get(key) for key in states}, now))
+            self._enter(states)
 
     def probe_now(self, target: TargetKey) -> None:
         """Ask the checker to probe a target immediately."""
         self._reports.send(ProbeNow(target))
-
-    def restore(self, states: Mapping[TargetKey, TargetState]) -> None:
-        """Set the states from before a restart; to be called before `start`."""
-        now, targets = time.monotonic(), self._watch.targets
-        restored = inherited(states, targets, now, added_by_reload=False) | {
-            target.key: configured(states[target.key], target.settings, now)
-            for target in targets
-            if target.key in states
-        }
-        self.states |= restored
-        self._healths |= {key: health(state) for key, state in restored.items()}
-        self._unfit = _unfit(self.states)
 
     async def first_round(self, limit_seconds: float) -> None:
         """Wait until every target has a verdict, or for `limit_seconds` at most."""
@@ -214,14 +201,14 @@ class Checks:
 
     def _publish_late(self) -> None:
         """Publish new verdicts while the event loop hangs; called in the watchdog thread."""
-        healths = self.healths()
-        if healths != (self._published_late or self._healths):
+        assessments = self.assessments()
+        if assessments != (self._published_late or self._assessments):
             _log.error(
                 "event=late: the main event loop hangs; the watchdog thread now applies health"
                 " check results to DNS"
             )
-            self._published_late = healths
-            self.on_late()
+            self._published_late = assessments
+            self._on_late()
 
     def _take(self, report: Report) -> None:
         self._published_late = {}
@@ -233,37 +220,34 @@ class Checks:
         self.voided += report.voided
         for place, count in report.failures.items():
             if place[0] in self.states:
-                self.failures[place] = self.failures.get(place, 0) + count
+                self.failures[place] += count
         # Update the DNS answers before logging, so that slow logging cannot delay a failover.
-        self._enter(report.states, report.failures)
+        self._enter(self._current(report.states))
         for line in report.log:
             _emit_log_line(line)
 
-    def _enter(
-        self,
-        states: Mapping[TargetKey, TargetState],
-        failures: Iterable[tuple[TargetKey, Reason]] = (),
-    ) -> None:
-        changed, refitted = self.observe(states, failures), False
+    def _current(self, states: States) -> States:
+        """Return the reported states without those that a reload or an override has outdated."""
+        return {
+            key: state
+            for key, state in states.items()
+            if (held := self.states.get(key)) and state.override_at >= held.override_at
+        }
+
+    def _enter(self, states: States) -> None:
+        has_changed = False
         for key, state in states.items():
-            # Ignore targets that were removed after the checker wrote this report.
-            if key in self.states:
-                before, self.states[key] = self.states[key], state
-                effective = health(state)
-                refitted |= state.unfit != before.unfit
-                # Count it as a change if a node has refused a spam or virus sample for the first
-                # time, so that this fact is saved at once and survives a crash.
-                changed |= state.refused_samples != before.refused_samples
-                if effective is not self._healths[key]:
-                    self._healths[key] = effective
-                    changed = True
-        if self.blind or any(_is_local(state) for state in states.values()):
+            before, self.states[key] = self.states[key], state
+            # A first refusal of a sample is saved at once, so that it survives a crash.
+            has_changed |= state.refused_samples != before.refused_samples
+            if state.assessment != before.assessment:
+                self._assessments[key] = state.assessment
+                has_changed = True
+        if self.blind or any(state.fast.is_local for state in states.values()):
             self.blind = blindness(self.blind, self.states.values())
         self._all_judged.set()
-        if refitted:
-            self._unfit = _unfit(self.states)
-        self.on_states(states)
-        if changed or refitted:
+        self._on_states(states)
+        if has_changed:
             self._on_change()
 
     # --- detecting a checker that has stopped reporting -----------------------------------------
@@ -281,32 +265,23 @@ class Checks:
         if self._silent_polls == patience and self._reports.is_connected:
             _log.error("event=checker_silent pid=%d", self._process.pid)
             self._reports.cut()
-        self._enter(dict(self._lapsed(time.monotonic())))
+        self._enter(dict(self._expired(time.monotonic())))
 
-    def _lapsed(self, now: float) -> Iterable[tuple[TargetKey, TargetState]]:
+    def _expired(self, now: float) -> Iterable[tuple[TargetKey, TargetState]]:
         for target in self._watch.targets:
             state = self.states[target.key]
-            after = lapse(state, now, target.settings)
+            after = expired(state, now, target.settings)
             if after is not state:
-                change = describe_change(state, after)
-                _log.warning("event=target_state %s %s", describe_key(target.key), change)
+                log_changes(describe_target(target), state, after)
                 yield target.key, after
-
-
-def _unfit(states: Mapping[TargetKey, TargetState]) -> Unfit:
-    return {key: hosts for key, state in states.items() if (hosts := state.unfit)}
 
 
 def _is_undecided(state: TargetState) -> bool:
     """Return whether startup must still wait for this target; a restored verdict is enough."""
     if state.verdict is Verdict.UNKNOWN:
-        return state.slowdown is None
-    is_restored = state.last is None and state.last_at is not None
-    return state.verdict is Verdict.UP and not is_restored and state.awaits_slow_check
-
-
-def _is_local(state: TargetState) -> bool:
-    return state.last is not None and state.last.reason is Reason.LOCAL
+        return state.fast.slowdown is None
+    is_restored = CheckKind.FAST in state.checks and state.fast.last is None
+    return state.verdict is Verdict.UP and not is_restored and bool(state.awaited)
 
 
 def _emit_log_line(line: Line) -> None:

@@ -14,7 +14,7 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import Final, NamedTuple
 
-from rrdns.health.state import lapse_seconds
+from rrdns.health.check_state import valid_seconds
 from rrdns.model.targets import Dane, ProbeResult, Reason, Target, TlsaRecords
 from rrdns.prober.probe import TranscriptLine, probe
 
@@ -103,7 +103,7 @@ def _spare_seconds(target: Target, first: ProbeResult) -> float:
     spent_seconds = sum(first.seconds.values())
     return min(
         _SPARE_INTERVALS * interval_seconds + spent_seconds,
-        lapse_seconds(target.settings) - interval_seconds - spent_seconds,
+        valid_seconds(target.settings) - interval_seconds - spent_seconds,
     )
 
 

@@ -10,7 +10,7 @@ from support.smtp.peers import PATIENT, Handler, outcome, peer, script
 from support.smtp.tls import INSIDE, NAME, context, issued, secured, until_go
 
 from rrdns.model.targets import Check, Dane, ProbeResult, Reason, Target, TlsaRecords
-from rrdns.prober.host_names import probe_hosts
+from rrdns.prober.certificate_check import probe_hosts
 from rrdns.prober.probe import TranscriptLine
 from rrdns.smtp.certificates import key_digest
 

@@ -7,7 +7,7 @@ from support.smtp.peers import PATIENT, peer
 from support.smtp.tls import context, issued, secured, trusted
 
 from rrdns.model.targets import Check, Reason, Target
-from rrdns.prober.host_names import MAX_OTHER_NAMES, probe_hosts
+from rrdns.prober.certificate_check import MAX_OTHER_NAMES, probe_hosts
 
 MX1, MX2 = "mx1.example.com", "mx2.example.com"
 VERIFY = replace(PATIENT, check=Check.STARTTLS, verify=True, interval_seconds=30)

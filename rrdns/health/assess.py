@@ -1,0 +1,56 @@
+"""Derives a target's assessment from the states of its checks.
+
+A target is down while any of its checks is down, and only that check brings it back.
+"""
+
+from collections.abc import Mapping
+from typing import Final
+
+from rrdns.health.check_state import UNCHECKED, CheckState
+from rrdns.model.assessment import Assessment, Failure
+from rrdns.model.targets import CheckKind, ProbeResult, Reason, Verdict
+
+Checks = Mapping[CheckKind, CheckState]
+
+_FAILURES: Final = {
+    Reason.UNREACHABLE: Failure.UNREACHABLE,
+    Reason.TIMEOUT: Failure.STALLS,
+    Reason.PROTOCOL: Failure.STALLS,
+    Reason.STALLS: Failure.STALLS,
+    Reason.UNFILTERED: Failure.UNFILTERED,
+    Reason.AGENT_DOWN: Failure.KEEPS,
+    Reason.COMMAND_FAILED: Failure.COMMAND,
+}
+
+
+def assess(checks: Checks, *, was_pending: bool) -> Assessment:
+    """Return what the checks show; `state.py` adds load, flap damping and certificates."""
+    fast = checks.get(CheckKind.FAST, UNCHECKED)
+    down = [check for check in checks.values() if check.verdict is Verdict.DOWN]
+    results = [check.failure for check in down if check.failure is not None]
+    is_pending = was_pending and not down and any(check.is_awaited for check in checks.values())
+    if down:
+        verdict = Verdict.DOWN
+    elif is_pending or (CheckKind.FAST in checks and fast.verdict is Verdict.UNKNOWN):
+        verdict = Verdict.UNKNOWN
+    else:
+        verdict = Verdict.UP
+    has_result = any(check.last is not None for check in checks.values())
+    return Assessment(
+        verdict,
+        failures=frozenset(filter(None, map(_failure, results))),
+        is_certain=verdict is not Verdict.UNKNOWN and has_result and not fast.is_local,
+        is_pending=is_pending,
+        is_unchecked=verdict is Verdict.UNKNOWN and fast.is_local,
+        is_draining=any(result.reason is Reason.AGENT_DRAIN for result in results),
+    )
+
+
+def _failure(result: ProbeResult) -> Failure | None:
+    """Return what a failed result means for mail; None for an agent's drain, which is no fault."""
+    if result.reason is Reason.AGENT_DRAIN:
+        return None
+    if result.phase == "connect":
+        return Failure.UNREACHABLE
+    by_reply = Failure.REJECTS if (result.code or 0) >= 500 else Failure.DEFERS
+    return _FAILURES.get(result.reason, by_reply)

@@ -1,0 +1,84 @@
+"""The assessment of a target: the one value that says whether it is healthy, and how it fails.
+
+`health/` derives it from check results, and a cluster may change it by vote. Selection, the status,
+drains, metrics and the history all read it.
+"""
+
+from collections.abc import Mapping
+from enum import Enum, auto
+from typing import Final, NamedTuple
+
+from rrdns.model.targets import TargetKey, Verdict
+
+
+class Failure(Enum):
+    """What a failed check suggests that the node does with a sender's mail.
+
+    - DEFERS: it replies 4xx, or TLS fails.
+    - STALLS: it accepts the connection, but does not reply in time or not in SMTP.
+    - UNREACHABLE: it accepts no connection.
+    - CERTIFICATE: its certificate is invalid for one host, so senders that verify it move on.
+    - REJECTS: it replies 5xx, so the mail bounces.
+    - KEEPS: it accepts mail and does not deliver it, according to its agent.
+    - UNFILTERED: it delivers spam or viruses.
+    - COMMAND: a monitoring plugin reports it as critical, which may mean any of these.
+    """
+
+    DEFERS = auto()
+    STALLS = auto()
+    UNREACHABLE = auto()
+    CERTIFICATE = auto()
+    REJECTS = auto()
+    KEEPS = auto()
+    UNFILTERED = auto()
+    COMMAND = auto()
+
+
+class Assessment(NamedTuple):
+    """What the checks of one target amount to. Without a verdict, it counts as healthy.
+
+    - `failures` has an entry for each kind of failure that this server's checks show. It may be
+      empty for a target that is down by its agent's drain, by a cluster's vote, or from before a
+      restart.
+    - `is_certain`: the verdict rests on this server's current results, so it may vote with it.
+    - `is_pending`: it must pass its checks before it gets mail, unless no other address is healthy.
+    - `is_unchecked`: it has no verdict, because this machine cannot send its health checks.
+    - `is_draining`: its agent asks for a drain.
+    - `is_full`: it fails only with 421, and passed a check in the last minute.
+    - `was_busy`: it recovered from a 421 in the last minutes, which is a sign of load.
+    - `is_damped`: flap damping asks for its removal from DNS.
+    - `invalid_for` names the hosts (without the final dot) that its certificate is not valid for.
+    """
+
+    verdict: Verdict = Verdict.UNKNOWN
+    failures: frozenset[Failure] = frozenset()
+    is_certain: bool = False
+    is_pending: bool = False
+    is_unchecked: bool = False
+    is_draining: bool = False
+    is_full: bool = False
+    was_busy: bool = False
+    is_damped: bool = False
+    invalid_for: frozenset[str] = frozenset()
+
+    @property
+    def vote(self) -> Verdict | None:
+        """This server's vote in a cluster, or None to abstain."""
+        return self.verdict if self.is_certain else None
+
+    @property
+    def counts_as_healthy(self) -> bool:
+        """Whether the target may be in the answers while others are healthy."""
+        return self.verdict is not Verdict.DOWN and not self.is_pending
+
+    @property
+    def label(self) -> str:
+        """The state in one word: up, unknown, pending, down, or unfit (for its certificate)."""
+        if Failure.CERTIFICATE in self.failures:
+            return "unfit"
+        return "pending" if self.is_pending and self.verdict is Verdict.UNKNOWN else self.verdict
+
+
+# A target that has no entry is UNASSESSED.
+Assessments = Mapping[TargetKey, Assessment]
+UNASSESSED: Final = Assessment()
