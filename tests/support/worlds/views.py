@@ -6,6 +6,7 @@ from typing import Any
 
 from rrdns.health.state import TargetState
 from rrdns.model.assessment import Assessment
+from rrdns.model.endpoints import Endpoint
 from rrdns.model.hosts import Choice, Host, Member, Node, Selection
 from rrdns.model.names import from_text
 from rrdns.model.settings import Config, Limits, ServerSettings
