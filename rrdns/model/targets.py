@@ -259,6 +259,8 @@ class Caution(StrEnum):
     RATE_LIMITED = "rate_limited"
     GREYLISTED = "greylisted"
     NEVER_REFUSED = "never_refused"
+    CONTROL_NEVER_ACCEPTED = "control_never_accepted"
+    CONTROL_REJECTED = "control_rejected"
     UNFILTERED = "unfiltered"
     SLOW = "slow"
     AGENT_UNREACHABLE = "agent_unreachable"

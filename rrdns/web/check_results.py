@@ -26,6 +26,7 @@ def check_entries(view: View, target: Target) -> dict[str, Any]:
         "last": _result(view, kind, last, check.last_at),
         "checks": checks,
         "failed": list(map(str, state.failed)),
+        "pending": list(map(str, state.awaited)) if state.assessment.is_pending else [],
         "tested": tested(state, target.settings),
         "refused_samples": sorted(map(str, state.refused_samples)),
         "warnings": [
