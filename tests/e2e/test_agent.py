@@ -3,6 +3,8 @@
 import ast
 import os
 import re
+import runpy
+import shlex
 import shutil
 import smtplib
 import socket
@@ -11,7 +13,7 @@ import subprocess
 import sys
 import tempfile
 import threading
-from contextlib import contextmanager, suppress
+from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 from types import SimpleNamespace
 
@@ -55,10 +57,22 @@ anvil unix - - n - 1 anvil
 proxymap unix - - n - - proxymap
 postlog unix-dgram n - n - 1 postlogd
 """
+STUCK = "down # mail is stuck:"
 
 
 @pytest.fixture
-def node():
+def start_node():
+    with ExitStack() as stack:
+        yield lambda settings: stack.enter_context(running_postfix(settings))
+
+
+@pytest.fixture
+def node(start_node):
+    return start_node("")
+
+
+@contextmanager
+def running_postfix(settings):
     """Postfix with a content filter that is not running, and an unreachable customer server."""
     postfix = require_program("postfix")
     require_namespaces()
@@ -70,7 +84,8 @@ def node():
             (root / name).mkdir()
         shutil.chown(root / "data", "postfix")
         ports = {name: free_port() for name in ("public", "reinjection", "filter", "customer")}
-        write_config(root / "config", MAIN.format(root=root, **ports), MASTER.format(**ports))
+        main = (MAIN + settings).format(root=root, **ports)
+        write_config(root / "config", main, MASTER.format(**ports))
         config = ["-c", str(root / "config")]
         subprocess.run([postfix, *config, "check"], capture_output=True, check=True)
         daemons = subprocess.check_output(
@@ -139,8 +154,8 @@ def send(port, count=1):
             client.sendmail("a@sender.test", ["b@customer.test"], "Subject: test\n\nHello\n")
 
 
-def once(config, *options):
-    command = [sys.executable, "-I", AGENT, "--once", f"--config={config}", *options]
+def once(config, *options, prefix=()):
+    command = [*prefix, sys.executable, "-I", AGENT, "--once", f"--config={config}", *options]
     result = subprocess.run(command, capture_output=True, text=True, timeout=60)
     return result.returncode, (result.stdout + result.stderr).strip()
 
@@ -154,7 +169,7 @@ def test_dead_hung_and_refusing_filters_are_down(node):
         with filter_on(node.filter, lambda connection: connection.sendall(b"421 no\x1b\r\n")):
             replies(rf"{down}: 421 no\?")
         with filter_on(node.filter, greets):
-            replies("up ready # no mail waits for the filter")
+            replies("up ready # filter queue is empty")
             (node.root / "drain").write_text("kernel update\nup\n")
             replies("drain # kernel update")
             (node.root / "drain").unlink()
@@ -177,6 +192,24 @@ def test_stuck_mail_is_down_but_a_customers_outage_is_not(node):
         code, reply = once(node.config, "--min-messages=2")
         assert (code, reply.partition(",")[0]) == (0, "up ready # 2 queued for the filter")
         assert "2 queued" in once(node.config, f"--filter=localhost:{node.filter}")[1]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "setting",
+    [
+        "smtpd_sender_restrictions = check_sender_access static:{{FILTER scan:localhost:{filter}}}",
+        "header_checks = regexp:{{ {{/^Subject:/ FILTER scan:[127.0.0.1]:{filter}}} }}",
+    ],
+)
+def test_mail_of_a_filter_action_is_counted(start_node, setting):
+    node = start_node(f"content_filter =\n{setting}\n")
+    send(node.public, 2)
+    wait_until(lambda: len(list(node.root.glob("spool/deferred/*/*"))) == 2, 60, "deferred mail")
+    with filter_on(node.filter, greets):
+        for options in ([], [f"--filter=127.0.0.1:{node.filter}"]):
+            code, reply = once(node.config, "--max-age=0.001", "--min-messages=2", *options)
+            assert (code, reply.partition(",")[0]) == (2, f"{STUCK} 2 queued for the filter")
 
 
 def test_busy_filter_that_takes_mail_is_up(node):
@@ -219,7 +252,7 @@ def test_busy_filter_that_takes_mail_is_up(node):
         (
             "content_filter = scan:dummy",
             "smtp inet n - n - - smtpd\nscan unix - n n - - pipe user=nobody argv=/bin/true",
-            "up ready # no mail waits for the filter",
+            "up ready # filter queue is empty",
         ),
     ],
 )
@@ -229,6 +262,151 @@ def test_filter_of_incoming_mail_is_found(tmp_path, main, master, reply):
     assert once(tmp_path) == (0 if reply.startswith("up") else 2, reply)
 
 
+@pytest.fixture
+def config(tmp_path):
+    """Return a function that configures a Postfix that is not running, and fills one queue."""
+    require_program("postconf")
+
+    def write(main="", queue=None, route=None, mode=0o700):
+        master = "smtp inet n - n - - smtpd\nscan unix - - y - - lmtp\n"
+        master += "relay unix - - n - - smtp\n"
+        master += "587 inet n - n - - smtpd -o content_filter=scan:[127.0.0.1]:10026\n"
+        write_config(tmp_path, f"queue_directory = {tmp_path}\n{main}\n", master)
+        records = [
+            ("T", "1000000000"),
+            ("M", ""),
+            ("N", "text"),
+            ("X", ""),
+            ("L", route),
+            ("E", ""),
+        ]
+        content = "".join(
+            f"{kind}{len(data):c}{data}" for kind, data in records if data is not None
+        )
+        for number in range(5 if queue else 0):
+            file = tmp_path / queue / f"ID{number}"
+            file.parent.mkdir(exist_ok=True)
+            file.write_text(content)
+            file.chmod(mode)
+            os.utime(file, (1e9, 1e9))
+        return tmp_path
+
+    return write
+
+
+MAILSCANNER = "header_checks = regexp:{ {/^Received:/ HOLD} }"
+
+
+@pytest.mark.parametrize(
+    ("mail", "options", "stage"),
+    [
+        ({"queue": "incoming"}, [], "queue manager"),
+        ({"queue": "incoming", "mode": 0o600}, [], None),
+        ({"queue": "deferred"}, [], None),
+        ({"queue": "hold"}, [], None),
+        ({"queue": "hold"}, ["--filter=hold"], "filter"),
+        ({"queue": "hold", "main": MAILSCANNER}, [], "filter"),
+        ({"queue": "hold", "main": MAILSCANNER.replace("Received", "Subject")}, [], None),
+        ({"queue": "deferred", "route": "scan:[127.0.0.1]:10026"}, [], None),
+        ({"queue": "deferred", "route": "smtp:[relay.example.net]:25"}, [], None),
+        ({"queue": "deferred", "route": "scan:unix:/scan.sock"}, [], "filter"),
+        (
+            {"queue": "deferred", "route": "own:", "main": "content_filter = own:"},
+            ["--filter=relay"],
+            "filter",
+        ),
+    ],
+)
+def test_which_old_mail_is_stuck(config, mail, options, stage):
+    code, reply = once(config(**mail), *options)
+    if stage is None:
+        assert (code, reply) == (0, "up ready # no after-queue filter is configured")
+    else:
+        assert (code, reply.partition(",")[0]) == (2, f"{STUCK} 5 queued for the {stage}")
+
+
+@pytest.mark.parametrize("name", ["127.0.0.1", "10024", "amavis"])
+def test_filter_that_names_nothing_is_an_error(config, name):
+    message = f"master.cf has no transport {name}: use --filter HOST:PORT"
+    assert once(config(), f"--filter={name}") == (3, message)
+
+
+def test_named_transport_is_checked_at_its_configured_address(config):
+    reply = "down # filter gone: No such file or directory"
+    assert once(config("content_filter = scan:unix:gone"), "--filter=scan") == (2, reply)
+
+
+def test_socket_in_the_chroot_is_found(config, monkeypatch):
+    monkeypatch.chdir(directory := config("content_filter = scan:unix:/s"))
+    with socket.socket(socket.AF_UNIX) as listener:
+        listener.bind("s")
+        listener.listen()
+        _, reply = once(directory, "--timeout=0.1")
+    assert reply == "down # filter /s: no greeting within 0.1 s"
+
+
+def test_missing_queue_is_an_error(config, tmp_path):
+    code, output = once(config(f"queue_directory = {tmp_path}/elsewhere"))
+    assert code == 3
+    assert "cannot read the queue" in output
+
+
+@pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16"])
+def test_drain_reason_may_come_from_any_editor(config, tmp_path, encoding):
+    (tmp_path / "drain").write_text("neuer Lüfter\r\nmore\r\n", encoding)
+    assert once(config(), f"--drain-file={tmp_path}/drain") == (2, "drain # neuer Lüfter")
+
+
+@pytest.mark.parametrize(
+    ("name", "cause"), [("closed", "cannot look for"), ("deferred", "cannot read the queue")]
+)
+def test_agent_is_not_up_about_a_directory_that_it_cannot_read(config, tmp_path, name, cause):
+    config(queue="active")
+    (tmp_path / name).mkdir(0)
+    drain = f"--drain-file={tmp_path}/closed/drain"
+    # Without its capabilities, root is subject to file modes too.
+    prefix = [] if os.geteuid() else [require_program("setpriv"), "--bounding-set=-all", "--"]
+    code, reply = once(tmp_path, drain, prefix=prefix)
+    (tmp_path / name).rmdir()
+    assert code == 3
+    assert reply.startswith(f"# cannot tell: {cause}")
+
+
+@pytest.mark.parametrize(
+    ("scripts", "code", "reply"),
+    [
+        (["echo OK"], 0, "up ready # no after-queue filter is configured"),
+        (["echo old signatures; exit 1"], 0, "up ready # sh: old signatures"),
+        (["exit 0", "echo 'dead | time=1s'; echo more; exit 2"], 2, "down # sh: dead"),
+        (["echo usage; exit 3"], 3, "# cannot tell: sh: usage"),
+        (["exit 3", "exit 2"], 2, "down # sh: exit status 2; cannot tell: sh: exit status 3"),
+    ],
+)
+def test_plugins_decide_by_their_exit_status(config, scripts, code, reply):
+    checks = [f"--check={shlex.join(['sh', '-c', script])}" for script in scripts]
+    assert once(config(), *checks) == (code, reply)
+
+
+@pytest.mark.parametrize("command", ["yes", "sh -c 'sleep 600; exit 0'"])
+def test_plugin_that_hangs_is_down(config, command):
+    reply = f"down # {command.split()[0]}: no result within 0.1 s"
+    assert once(config(), f"--check={command}", "--timeout=0.1") == (2, reply)
+
+
+def test_missing_plugin_is_an_error(config):
+    assert once(config(), "--check=/gone -H a") == (3, "--check: /gone is not an executable file")
+
+
+def test_old_success_of_a_hung_check_does_not_count():
+    module = runpy.run_path(str(AGENT))
+    options = SimpleNamespace(interval=3600, timeout=1)
+    check = module["Check"]("the queue", lambda: module["Report"]("up ready"), options)
+    assert check.has_run.wait(60)
+    assert check.report() == ("up ready", "")
+    check._finished_at -= 86_400
+    assert check.report() == ("", "cannot tell: the check of the queue hangs")
+
+
 def test_unreadable_configuration_is_an_error(tmp_path):
     require_program("postconf")
     code, output = once(tmp_path)
@@ -236,35 +414,69 @@ def test_unreadable_configuration_is_an_error(tmp_path):
     assert f"{tmp_path}/main.cf" in output
 
 
-@pytest.mark.parametrize("option", ["--filter=localhost:99999", "--interval=0", "--min-messages=0"])
+@pytest.mark.parametrize(
+    "option",
+    ["--filter=localhost:99999", "--interval=0", "--min-messages=0", "--check=", "--check=it's"],
+)
 def test_bad_option_is_refused(tmp_path, option):
     code, output = once(tmp_path, option)
     assert code == 2
     assert option.partition("=")[0] in output.splitlines()[-1]
 
 
-def test_exim_counts_only_mail_that_the_filter_deferred(tmp_path, monkeypatch):
-    """Uses a fake Exim with the output of version 4.96, as Exim conflicts with Postfix."""
-    exim = tmp_path / "exim4"
-    exim.write_text(
-        f'#!/bin/sh\n[ "$4" = transports ] && cat "$2" || echo "spool_directory = {tmp_path}"\n'
-    )
-    exim.chmod(0o755)
+@pytest.fixture
+def exim(tmp_path, monkeypatch):
+    """A fake Exim, as the real one conflicts with Postfix: `-bP NAME` prints the file NAME.
+
+    The tests give it the output of version 4.96.
+    """
+    program = tmp_path / "exim4"
+    program.write_text('#!/bin/sh\ncat "$2/$4"\n')
+    program.chmod(0o755)
     monkeypatch.setenv("PATH", f"{tmp_path}:{os.environ['PATH']}")
+
+    def configure(transports, routers="", logs="message_logs"):
+        (tmp_path / "spool_directory").write_text(f"spool_directory = {tmp_path}\n{logs}\n")
+        (tmp_path / "transports").write_text(f"\nout transport:\nport = smtp\n\n{transports}")
+        (tmp_path / "routers").write_text(f"\ncustomer router:\ntransport = out\n\n{routers}")
+
+    return configure
+
+
+@pytest.mark.parametrize("transport", ["amavis", "out"])
+def test_exims_router_may_give_the_filters_port(exim, tmp_path, transport):
     port = free_port()
-    (tmp_path / "config").write_text(
-        f"\nout transport:\nport = smtp\n\namavis transport:\nhosts = 127.0.0.1\nport = {port}\n"
-    )
+    route = f"transport = {transport}\nroute_list = * 127.0.0.1::{port}\n"
+    exim("amavis transport:\nport = smtp\n", f"amavis router:\n{route}")
     (tmp_path / "msglog").mkdir()
+    (tmp_path / "msglog/1pAAAA-000000-00").write_text("b@c.test R=customer T=out defer (111)\n")
+    (tmp_path / "msglog/1pAAAA-000001-00").write_text(
+        f"b@c.test R=amavis T={transport} defer (1)\n"
+    )
+    reply = once(tmp_path, "--mta=exim")[1].partition(",")[0]
+    assert reply == f"down # filter 127.0.0.1:{port}: Connection refused; 1 queued for the filter"
+
+
+def test_exim_without_message_logs_is_an_error(exim, tmp_path):
+    exim("amavis transport:\nport = smtp\n", logs="no_message_logs")
+    message = "cannot see which mail waits for the filter: turn on message_logs"
+    assert once(tmp_path, "--mta=exim") == (3, message)
+
+
+@pytest.mark.parametrize("logs", ["msglog", "named-queue/msglog"])
+def test_exim_counts_only_mail_that_the_filter_deferred(exim, tmp_path, logs):
+    port = free_port()
+    exim(f"amavis transport:\nhosts = 127.0.0.1\nport = {port}\n")
+    (tmp_path / logs).mkdir(parents=True)
     for number, line in enumerate([
         "b@customer.test R=amavis T=amavis defer (111): Connection refused",
         "b@customer.test R=amavis T=amavis defer (-54): retry time not reached for any host",
         "b@customer.test R=customer T=out defer (111): Connection refused",
         "Received from a@sender.test",
     ]):  # fmt: skip
-        (tmp_path / f"msglog/1pAAAA-00000{number}-00").write_text(f"2022-12-27 13:00:00 {line}\n")
+        (tmp_path / f"{logs}/1pAAAA-00000{number}-00").write_text(f"2022-12-27 13:00:00 {line}\n")
     with filter_on(port, greets):
-        code, reply = once(tmp_path / "config", "--mta=exim", "--min-messages=2")
+        code, reply = once(tmp_path, "--mta=exim", "--min-messages=2")
     assert (code, reply.partition(",")[0]) == (2, "down # mail is stuck: 2 queued for the filter")
 
 
@@ -285,13 +497,17 @@ def test_unit_reads_the_queue_of_debians_postfix(node, tmp_path):
         machine.run("install", "-d", "-o", "postfix", "-m", "700", "/var/spool/postfix/deferred")
         queued = shutil.copy(message, machine.path("/var/spool/postfix/deferred"))
         shutil.chown(queued, "postfix")
+        machine.path("/etc/default/rrdns-agent").write_text(
+            "OPTIONS=\"--check '/usr/bin/test scanner = dead'\"\n"
+        )
         machine.run("systemctl", "daemon-reload")
         machine.run("systemctl", "start", "rrdns-agent@postfix")
 
         def ask():
             return machine.run("bash", "-c", "cat </dev/tcp/127.0.0.1/2599", good=False)
 
-        wait_until(lambda: "refused; 1 queued for the filter" in ask(), 60, "the agent's report")
+        report = r"refused; 1 queued for the filter, .*; test: exit status 1"
+        wait_until(lambda: re.search(report, ask()), 60, "the agent's report")
         machine.path("/run/rrdns-agent/drain").touch()
         machine.run("systemctl", "restart", "rrdns-agent@postfix")
         wait_until(lambda: ask().startswith("drain #"), 60, "the drain outlives a restart")
