@@ -1,7 +1,7 @@
 """Runs the benchmark's own UDP client (`programs/client.c`), which sends queries in batches.
 
 dnsperf sends each query separately, and is no faster than the slower servers. This client keeps a
-server's core busy, and records the latency of every answer.
+server's core busy.
 """
 
 import json
@@ -16,21 +16,19 @@ from bench.loads.dnsperf import Answered
 from bench.loads.messages import framed, message
 from bench.measure.cores import load_cpu, pinned
 
-RCODES = {"NOERROR": 0, "NXDOMAIN": 3, "REFUSED": 5}
+RCODES = {"NOERROR": 0, "NXDOMAIN": 3}
 
 
 @dataclass(frozen=True, slots=True)
 class Stream:
     """The settings of the UDP client: at most `window` queries in flight from `sockets` sockets.
 
-    `rate` is a fixed number of queries per second; None sends as fast as answers arrive. With
-    `blocking`, the client sleeps while it waits; otherwise it polls and uses its whole core.
+    With `blocking`, the client sleeps while it waits; otherwise it polls and uses its whole core.
     """
 
     seconds: float
     sockets: int = 10
     window: int = 500
-    rate: float | None = None
     expected: str = "NOERROR"
     blocking: bool = False
 
@@ -38,8 +36,7 @@ class Stream:
         """Return the command line that loads the given port of 127.0.0.1."""
         return [
             *(str(program), str(port), str(messages), f"{self.seconds:g}", str(self.sockets)),
-            *(str(self.window), f"{self.rate or 0:.1f}", str(RCODES[self.expected])),
-            str(int(self.blocking)),
+            *(str(self.window), str(RCODES[self.expected]), str(int(self.blocking))),
         ]
 
 
@@ -66,9 +63,6 @@ def read_report(output: str) -> Answered:
         lost=seen["sent"] - seen["answered"],
         good=seen["good"],
         seconds=seen["seconds"],
-        latency_seconds=seen["mean"],
-        p50_seconds=seen["p50"],
-        p99_seconds=seen["p99"],
         load_cpu_seconds=seen["cpu_seconds"],
     )
 
@@ -83,7 +77,7 @@ def drive_from(
 ) -> Answered:
     """Run one client on each of the cores, and return their combined results.
 
-    Each latency is the highest among the clients. Raises RuntimeError if a client fails.
+    Raises RuntimeError if a client fails.
     """
     command = stream.command(program, messages, port)
     seen = []
@@ -110,8 +104,5 @@ def together(seen: Sequence[Answered]) -> Answered:
         lost=sum(one.lost for one in seen),
         good=sum(one.good for one in seen),
         seconds=max(one.seconds for one in seen),
-        latency_seconds=max(one.latency_seconds for one in seen),
-        p50_seconds=max(one.p50_seconds for one in seen),
-        p99_seconds=max(one.p99_seconds for one in seen),
         load_cpu_seconds=sum(one.load_cpu_seconds for one in seen),
     )

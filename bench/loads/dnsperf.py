@@ -49,8 +49,8 @@ class Load:
 class Answered:
     """A load generator's results for one round; `good` counts answers with the expected RCODE.
 
-    The latencies are the mean, the median and the 99th percentile. `load_cpu_seconds` is the load
-    generator's own CPU time. A value that was not measured is 0.
+    `latency_seconds` is the mean. `load_cpu_seconds` is the load generator's own CPU time. A value
+    that was not measured is 0.
     """
 
     sent: int
@@ -59,8 +59,6 @@ class Answered:
     good: int
     seconds: float
     latency_seconds: float = 0.0
-    p50_seconds: float = 0.0
-    p99_seconds: float = 0.0
     load_cpu_seconds: float = 0.0
 
     @property

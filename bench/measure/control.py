@@ -3,6 +3,7 @@
 import http.client
 import json
 import socket
+from contextlib import closing
 from pathlib import Path
 from typing import Any
 
@@ -20,34 +21,13 @@ class _Connection(http.client.HTTPConnection):
         self.sock.connect(str(self._path))
 
 
-def connected(control: Path) -> http.client.HTTPConnection:
-    """Return an open connection that can be used for several requests."""
-    connection = _Connection(control)
-    connection.connect()
-    return connection
-
-
-def send(connection: http.client.HTTPConnection, method: str, path: str, body: Any = None) -> None:
-    """Send one request; read its response with `receive`."""
-    sent = None if body is None else json.dumps(body)
+def ask(control: Path, method: str, path: str, body: Any = None) -> str:
+    """Send one request and return the response body; raises RuntimeError unless it is 2xx."""
     headers = {} if body is None else {"Content-Type": "application/json"}
-    connection.request(method, path, sent, headers)
-
-
-def receive(connection: http.client.HTTPConnection) -> str:
-    """Return the body of the response; raises RuntimeError unless the status is 2xx."""
-    reply = connection.getresponse()
-    text = reply.read().decode()
+    with closing(_Connection(control)) as connection:
+        connection.request(method, path, None if body is None else json.dumps(body), headers)
+        reply = connection.getresponse()
+        text = reply.read().decode()
     if reply.status // 100 != 2:
         raise RuntimeError(f"the control socket returned {reply.status}: {text[:2000]}")
     return text
-
-
-def ask(control: Path, method: str, path: str, body: Any = None) -> str:
-    """Send one request and return the response body; raises RuntimeError unless it is 2xx."""
-    connection = connected(control)
-    try:
-        send(connection, method, path, body)
-        return receive(connection)
-    finally:
-        connection.close()

@@ -17,7 +17,7 @@ from bench.servers import OTHERS, RRDNS
 from bench.servers.rrdns import BASELINE, NATIVE, PYTHON
 from bench.servers.world import Job
 
-DOMAINS = 50_000  # with twice as many, the other servers take over four minutes to start
+DOMAINS = 50_000  # with twice as many, the other servers can take four minutes to start
 _SUBJECTS = (NATIVE, PYTHON)
 _OURS = (*_SUBJECTS, BASELINE)
 _MEGABYTE = 1e6

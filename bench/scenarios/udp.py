@@ -48,7 +48,7 @@ def fixed_rate(options: Options) -> list[Section]:
     method = (
         f"The same five queries, from dnsperf at {options.rate:,} queries/s. A query costs more"
         " than at full load, because the server has to wake up more often. PowerDNS is left out:"
-        " its Lua records do not reach this rate."
+        " its Lua records would keep it busy at this rate."
     )
     rounds = _by_dnsperf(options, options.rate, [echo(options.echo), *RRDNS, *OTHERS])
     return [compared("fixed", "UDP at a low, fixed rate", rounds, SUBJECTS, method)]

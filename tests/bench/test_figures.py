@@ -144,11 +144,8 @@ def test_the_finer_count_of_cpu_time_is_taken_where_it_missed_no_thread() -> Non
 
 
 def test_our_own_clients_report_is_read() -> None:
-    report = (
-        '{"sent": 10, "answered": 9, "good": 8, "seconds": 0.5, "mean": 0.25, "p50": 0.2,'
-        ' "p99": 0.75, "p999": 0.8, "max": 0.9, "cpu_seconds": 0.125}'
-    )
-    assert read_report(report) == Answered(10, 9, 1, 8, 0.5, 0.25, 0.2, 0.75, 0.125)
+    report = '{"sent": 10, "answered": 9, "good": 8, "seconds": 0.5, "cpu_seconds": 0.125}'
+    assert read_report(report) == Answered(10, 9, 1, 8, 0.5, load_cpu_seconds=0.125)
 
 
 # Paired rounds and their tables.

@@ -38,21 +38,21 @@ def test_queries_are_for_random_names() -> None:
 # The figures that the scenarios compute.
 
 
-def _answered(rate: float = 1.0, p99: float = 0.0) -> Answered:
-    return Answered(100, 90, 10, 90, 90 / rate, p99_seconds=p99, load_cpu_seconds=0.5)
+def _answered(rate: float = 1.0) -> Answered:
+    return Answered(100, 90, 10, 90, 90 / rate, load_cpu_seconds=0.5)
 
 
 def test_several_clients_count_as_one() -> None:
-    seen = together([_answered(p99=0.25), _answered(rate=0.5, p99=0.125)])
+    seen = together([_answered(), _answered(rate=0.5)])
     assert (seen.sent, seen.completed, seen.lost, seen.good) == (200, 180, 20, 180)
-    assert (seen.seconds, seen.p99_seconds, seen.load_cpu_seconds) == (180.0, 0.25, 1.0)
+    assert (seen.seconds, seen.load_cpu_seconds) == (180.0, 1.0)
 
 
 def test_the_clients_command_has_all_settings(tmp_path: Path) -> None:
     free = Stream(1.5).command(Path("client"), tmp_path / "m", 53)
-    paced = Stream(1.5, rate=100, expected="NXDOMAIN", blocking=True)
-    assert free == ["client", "53", str(tmp_path / "m"), "1.5", "10", "500", "0.0", "0", "0"]
-    assert paced.command(Path("client"), tmp_path / "m", 53)[-3:] == ["100.0", "3", "1"]
+    other = Stream(1.5, expected="NXDOMAIN", blocking=True)
+    assert free == ["client", "53", str(tmp_path / "m"), "1.5", "10", "500", "0", "0"]
+    assert other.command(Path("client"), tmp_path / "m", 53)[-2:] == ["3", "1"]
 
 
 def test_rates_are_compared_in_pairs() -> None:
