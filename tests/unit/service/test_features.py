@@ -4,8 +4,10 @@ import asyncio
 import json
 from types import SimpleNamespace
 
+from support.machines.ports import free_port
 from support.stages.service import Stage
 
+from rrdns.config.files.loader import load
 from rrdns.features import FEATURES, Feature
 from rrdns.service.component import Component
 from rrdns.web.concerns import Concern, Level
@@ -50,10 +52,16 @@ async def test_a_small_server_loads_no_feature(stage: Stage):
         assert view.sources == service.domain_lists.states()
 
 
+def running_as_written(stage: Stage):
+    """Listen where the file says, so that no restart is pending after a reload."""
+    stage.path.write_text(stage.path.read_text().replace(":5399", f":{free_port()}"))
+    return stage.running(listen=load(stage.path).config.server.listen)
+
+
 async def test_every_feature_can_start_in_a_running_server(stage: Stage):
     await stage.peers.add("127.0.4.1")
     stage.write("127.0.4.1")
-    async with stage.running() as service:
+    async with running_as_written(stage) as service:
         keys = status(service.view()).keys()
         for feature in FEATURES:
             await service.features.require(feature.package)
@@ -75,7 +83,7 @@ async def test_a_feature_of_a_reload_reaches_the_pages(stage: Stage, monkeypatch
 
     await stage.peers.add("127.0.4.1")
     stage.write("127.0.4.1")
-    async with stage.running() as service:
+    async with running_as_written(stage) as service:
         assert "error" in await get_example()
         stage.path.write_text(stage.path.read_text() + "audit: {resolver: 127.0.0.1}\n")
         assert not (await service.reload()).refused
