@@ -6,13 +6,14 @@ from dataclasses import asdict, replace
 
 import click
 
-from rrdns.cli.file_permissions import missing, read_later, unreadable
+from rrdns.cli.file_permissions import missing, missing_plugins, read_later, unreadable
 from rrdns.cli.options import config_option, json_option, print_json
 from rrdns.config.files.loader import LoadResult, load
 from rrdns.config.files.reading import Reader, Stamp
 from rrdns.config.lists.shrinking import HeldBackList, why_held_back
 from rrdns.config.sources import SourceFile
 from rrdns.dns.client.own_addresses import ONLY_THIS_ONE, is_this_one
+from rrdns.features.alerts.url_files import file_problems
 from rrdns.features.audit.cli_domains import about_files
 from rrdns.features.dnssec.cli_key_check import about_keys
 from rrdns.features.domain_sources.cli import count_domains, fetch_lists, unfetched_suffix
@@ -85,7 +86,8 @@ def check_config(
         *about_keys(path, loaded.config),
         *about_files(path, loaded.config),
         *_about_others(path, loaded.config),
-        *missing(path, later),
+        *(list(missing(path, later)) or _about_url_files(path, loaded.config)),
+        *missing_plugins(path, loaded.config),
     )
     _print_problems(problems)
     permissions = list(unreadable([*loaded.files, *later], loaded.config.server.user))
@@ -153,6 +155,11 @@ def _about_others(path: str, config: Config) -> Iterator[Problem]:
     listen, servers = config.server.listen, config.other_servers
     if servers and all(is_this_one(server, listen) for server in servers):
         yield Problem(path, 1, 1, "other_servers", ONLY_THIS_ONE, Severity.WARNING)
+
+
+def _about_url_files(path: str, config: Config) -> Iterator[Problem]:
+    for text in file_problems(config.alerts):
+        yield Problem(path, 1, 1, "alerts", text, Severity.WARNING)
 
 
 def _print_problems(problems: Iterable[Problem]) -> None:

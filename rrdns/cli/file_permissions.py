@@ -2,6 +2,7 @@
 
 import os
 import pwd
+import shutil
 import stat
 from collections.abc import Iterable, Iterator
 from pathlib import Path
@@ -36,6 +37,15 @@ def missing(path: str, files: Iterable[str]) -> Iterator[Problem]:
             Path(file).stat()
         except OSError as error:
             text = f"cannot read {file}: {error.strerror}"
+            yield Problem(path, 1, 1, "", text, Severity.WARNING)
+
+
+def missing_plugins(path: str, config: Config) -> Iterator[Problem]:
+    """Yield a warning for each program of a command check that cannot be run."""
+    commands = (each.target.settings.command for host in config.hosts() for each in host.members)
+    for program in dict.fromkeys(command.arguments[0] for command in commands if command):
+        if "{" not in program and shutil.which(program) is None:
+            text = f"the command check cannot run {program}: it is missing or not executable"
             yield Problem(path, 1, 1, "", text, Severity.WARNING)
 
 

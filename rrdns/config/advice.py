@@ -3,6 +3,7 @@
 import ipaddress
 import re
 from collections.abc import Iterator, Sequence
+from itertools import pairwise
 
 from rrdns.config.document import Document, Path
 from rrdns.config.hostnames import absolute
@@ -18,9 +19,15 @@ from rrdns.model.abridged import abridged
 from rrdns.model.errors import Problem
 from rrdns.model.example_addresses import is_example
 from rrdns.model.hosts import Host, Node
+from rrdns.model.names import is_below, labels, to_text
 from rrdns.model.settings import Config
 
 _DURATIONS = re.compile(r"(?:fast_)?interval|[a-z]+_timeout")
+# Leaves alone what other programs expand: ${NAME} of a shell, and %{name} of curl.
+_WRONG_PLACEHOLDER = re.compile(
+    r"(?<![$%])\{(?!(?:address|port|node)\})[A-Za-z_]+\}"
+    r"|[${]\{(?:address|port|node)\}+|\$[A-Z_][A-Z0-9_]+\$"
+)
 _LONG_SECONDS = 100
 _SHOWN = 3
 
@@ -39,6 +46,8 @@ def advise(
     _check_negative_ttls(report, root)
     _check_durations(report)
     _check_examples(report, root)
+    _check_delegated_hosts(report, root)
+    _check_commands(report)
     check_spf(report, config, {absolute(key): key for key in root.zones})
     check_key_order(report, root, config)
     check_handwriting(report)
@@ -71,6 +80,36 @@ def _check_durations(report: Report) -> None:
                     f" write {seconds}ms or {seconds}s"
                 )
                 report.warning(report.at(*path), message)
+
+
+def _check_delegated_hosts(report: Report, root: RootModel) -> None:
+    """Warn about addresses and name servers among the MX host names of `delegated`."""
+    if root.delegated is None:
+        return
+    for written in root.delegated.hosts:
+        name, place = absolute(written), report.at_key("zones", written)
+        if labels(name)[-1].isdigit():
+            message = f"{written} is an IP address: list MX host names here, and it under `nodes`"
+            report.warning(place, message)
+        if servers := [each for each in root.delegated.nameservers if is_below(each, name)]:
+            message = (
+                f"the name server {to_text(servers[0])} is at or below this MX host name: list"
+                " only the names of the MX records here"
+            )
+            report.warning(place, message)
+
+
+def _check_commands(report: Report) -> None:
+    """Warn about arguments of a command check that will not reach the program as intended."""
+    for path, scalar in scalars(report.document.tree):
+        if ("health", "command") not in pairwise(path):
+            continue
+        if path[-1] == 0 and re.search(r"\s[-{]", scalar.text):
+            message = 'this is read as the name of one program: write [PROGRAM, -H, "{address}"]'
+            report.warning(report.at(*path), message)
+        if wrong := _WRONG_PLACEHOLDER.search(scalar.text):
+            message = f"{wrong[0]} is not a placeholder: use {{address}}, {{port}} or {{node}}"
+            report.warning(report.at(*path), message)
 
 
 def _check_examples(report: Report, root: RootModel) -> None:

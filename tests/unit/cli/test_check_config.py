@@ -130,3 +130,23 @@ def test_lists_of_others_are_fetched_on_demand(rrdns: Rrdns, config_path: Path) 
     result = rrdns("check-config", "--fetch")
     assert result.exit_code == 1
     assert "false: it exited with status 1" in result.stderr
+
+
+@pytest.mark.parametrize(
+    ("section", "words"),
+    [
+        ("alerts: {url: {file: empty}}", "empty: holds no URL"),
+        ("health: {command: [/no/such/plugin]}", "cannot run /no/such/plugin"),
+        ("health: {command: [no-such-plugin]}", "cannot run no-such-plugin"),
+        ('health: {command: [sh, -c, "exit 0"]}', ""),
+    ],
+)
+def test_what_would_fail_only_when_used_is_reported(rrdns, config_path, section, words):
+    config_path.with_name("empty").touch(0o600)
+    config_path.write_text(f"""\
+nodes: {{filter1: 192.0.2.11, filter2: 192.0.2.21}}
+delegated: {{nameservers: [ns1.example.com, ns2.example.com], hosts: [a.test, b.test]}}
+{section}
+""")
+    result = rrdns("check-config", "--strict")
+    assert (result.exit_code, words in result.stderr) == (1 if words else 0, True), result.stderr

@@ -141,3 +141,27 @@ def test_spf_by_mx_is_reported(tmp_path: Path, text: str, told: bool) -> None:
     found = _advice(tmp_path, f"{{{BOTH}}}", rest=rest)
     assert len(found) == told
     assert all("mail from the others fails SPF" in line for line in found)
+
+
+@pytest.mark.parametrize(
+    ("host", "command", "words"),
+    [
+        ("ns1.example.com", "false", "hosts[1]: the name server ns1.example.com. is at or below"),
+        ("Example.com.", "false", "the name server ns1.example.com. is at or below"),
+        ("192.0.2.11", "false", "hosts[1]: 192.0.2.11 is an IP address"),
+        ("mx2.example.com", '[check, -H, "{adress}"]', "command[2]: {adress} is not a placeholder"),
+        ("mx2.example.com", '{run: [check, "-H{host}"]}', "{host} is not a placeholder"),
+        ("mx2.example.com", "[check, $HOSTADDRESS$]", "$HOSTADDRESS$ is not a placeholder"),
+        ("mx2.example.com", '[check, "${address}"]', "${address} is not a placeholder"),
+        ("mx2.example.com", '["/bin/check -H {address}"]', "the name of one program"),
+        ("mx2.example.com", '[sh, -c, "x -w %{code} ${HOME} a{3} {node} {address}:{port}"]', None),
+    ],
+)
+def test_typing_mistakes_in_the_short_form(tmp_path, host, command, words):
+    path = tmp_path / "rrdns.yaml"
+    path.write_text(f"""\
+nodes: {{filter1: 192.0.2.11}}
+health: {{command: {command}}}
+delegated: {{nameservers: [ns1.example.com, ns2.example.net], hosts: [mx1.example.net, {host}]}}
+""")
+    assert [words in str(each) for each in load(path).advice] == ([True] if words else [])
