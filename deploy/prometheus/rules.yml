@@ -412,7 +412,9 @@ groups:
           runbook: docs/troubleshooting.md#queries-are-dropped
 
       - alert: RrdnsNothingAnswered
-        expr: sum by (instance) (rate(rrdns_dns_outside_responses_total[5m])) == 0
+        expr: >-
+          sum by (instance) (rate(rrdns_dns_outside_responses_total[5m])) == 0 unless on (instance)
+          rrdns_delegation_awaited == 1
         for: 5m
         labels: {severity: page}
         annotations:

@@ -25,9 +25,12 @@ def check_usage(
         members = [by_name[member.node] for member in host.members if member.node in by_name]
         pools, names = {node.pool for node in members}, {node.name for node in members}
         tier = max((node.tier for node in members), default=0)
+        # A node with entirely different roles, such as a backup MX, is kept apart on purpose.
+        of_members = {role for node in members for role in node.roles}
+        similar = [node for node in nodes if not node.roles or of_members.intersection(node.roles)]
         missing = [
             node.name
-            for node in nodes
+            for node in similar
             if node.pool in pools and node.tier <= tier and node.name not in names
         ]
         if missing:

@@ -1,7 +1,9 @@
 """Warns about SPF records that authorize a node only while it is in rotation."""
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from dataclasses import dataclass
 from ipaddress import ip_address, ip_network
+from itertools import filterfalse
 
 from rrdns.config.document import Path
 from rrdns.config.mistyped_names import scalars
@@ -23,14 +25,14 @@ def check_spf(report: Report, config: Config, zone_keys: Mapping[Name, str]) -> 
     """Check the SPF records of all zones and profiles; `zone_keys` are the zones' YAML keys."""
     zones = {apex: zone.contents for apex, zone in own_zones(config.zones).items()}
     for apex, key in zone_keys.items():
-        _check(report, ("zones", key), apex, _Records(config, zones))
+        _check(report, ("zones", key), apex, _OwnZones(config, zones))
     for name, profile in config.profiles.items():
-        records = _Records(config, zones, profile.contents)
-        _check(report, ("profiles", name), _ANY_DOMAIN, records)
+        _check(report, ("profiles", name), _ANY_DOMAIN, _OwnZones(config, zones, profile.contents))
 
 
-def _check(report: Report, section: Path, apex: Name, records: "_Records") -> None:
-    contents, _ = records.locate(apex)
+def _check(report: Report, section: Path, apex: Name, zones: "_OwnZones") -> None:
+    contents, _ = zones.locate(apex)
+    records = SpfRecords(zones.rdatas, zones.rotating)
     for prefix in contents.rrsets if contents else ():
         for record in records.spf_records(prefix + apex):
             if term := records.unstable_term(record, prefix + apex):
@@ -50,7 +52,7 @@ def _path_of(report: Report, section: Path, record: str) -> Path:
     return next(paths, (*section, "file"))
 
 
-class _Records:
+class _OwnZones:
     """Looks up names in our own zones and profiles, as a receiver's resolver would."""
 
     def __init__(
@@ -83,36 +85,50 @@ class _Records:
             name = types[CNAME].rdatas[0].lower()
         return {}, None
 
-    def _rdatas(self, name: Name, rrtype: int) -> Sequence[bytes]:
-        rrset = self._at(name)[0].get(rrtype)
-        return rrset.rdatas if rrset else ()
+    def rdatas(self, name: Name, rrtype: int) -> Sequence[bytes]:
+        """Return the static records of a name."""
+        if rrset := self._at(name)[0].get(rrtype):
+            return rrset.rdatas
+        if rrtype == MX and self.locate(name)[0]:
+            # The name has no MX record yet: assume that its future MX records will name our hosts.
+            return [b"\0\0" + host.name for host in self._config.hosts()]
+        return ()
+
+    def rotating(self, name: Name) -> list[str]:
+        """Return the addresses that a name returns only while they are in rotation."""
+        host = self._at(name)[1]
+        return [member.target.address for member in host.members] if host else []
+
+
+@dataclass(frozen=True)
+class SpfRecords:
+    """Evaluates SPF records. Both functions follow aliases.
+
+    `rdatas` returns the records of a name and type. `rotating` returns all addresses of a
+    health-checked name, and none for any other name.
+    """
+
+    rdatas: Callable[[Name, int], Sequence[bytes]]
+    rotating: Callable[[Name], Collection[str]]
 
     def spf_records(self, name: Name) -> list[str]:
         """Return the SPF records at a name."""
-        return spf.spf_records(map(spf.txt_text, self._rdatas(name, TXT)))
+        return spf.spf_records(map(spf.txt_text, self.rdatas(name, TXT)))
 
     def unstable_term(self, record: str, owner: Name) -> str | None:
         """Return the first SPF term that authorizes an address only while it is in rotation."""
-        mechanisms = spf.mechanisms(record, owner)
-        stable = self._allowed(record, owner, set())
-        for mechanism in mechanisms:
-            for host in self._hosts(mechanism) if mechanism.passes else ():
-                addresses = [ip_network(member.target.address) for member in host.members]
-                if spf.without(addresses, [*stable, *_always_matched(mechanism, host)]):
+        for mechanism in spf.mechanisms(record, owner):
+            names = self._names(mechanism) if mechanism.passes else []
+            for addresses in filter(None, map(self.rotating, names)):
+                stable = self._allowed(record, owner, set()) + _always_matched(mechanism, addresses)
+                if spf.without(map(ip_network, addresses), stable):
                     return mechanism.written
         return None
-
-    def _hosts(self, mechanism: spf.Mechanism) -> list[Host]:
-        names = self._names(mechanism)
-        if mechanism.kind == "mx" and not names and self.locate(mechanism.name)[0]:
-            # The name has no MX record yet: assume that its future MX records will name our hosts.
-            return list(self._config.hosts())
-        return [host for name in names if (host := self._at(name)[1])]
 
     def _names(self, mechanism: spf.Mechanism) -> list[Name]:
         """Return the names whose addresses an SPF mechanism (a or mx) matches."""
         if mechanism.kind == "mx":
-            return [rdata[2:].lower() for rdata in self._rdatas(mechanism.name, MX)]
+            return [rdata[2:].lower() for rdata in self.rdatas(mechanism.name, MX)]
         return [mechanism.name] if mechanism.kind == "a" else []
 
     def _allowed(self, record: str, owner: Name, seen: set[Name]) -> list[spf.Network]:
@@ -127,8 +143,8 @@ class _Records:
 
     def _matched(self, mechanism: spf.Mechanism, seen: set[Name]) -> Iterator[spf.Network]:
         yield from mechanism.networks
-        for name in self._names(mechanism):
-            rdatas = (*self._rdatas(name, A), *self._rdatas(name, AAAA))
+        for name in filterfalse(self.rotating, self._names(mechanism)):
+            rdatas = (*self.rdatas(name, A), *self.rdatas(name, AAAA))
             yield from (mechanism.around(str(ip_address(rdata))) for rdata in rdatas)
         is_new = mechanism.name not in seen and len(seen) <= spf.MAX_LOOKUPS
         if mechanism.kind == "include" and is_new:
@@ -136,12 +152,12 @@ class _Records:
                 yield from self._allowed(record, mechanism.name, seen)
 
 
-def _always_matched(mechanism: spf.Mechanism, host: Host) -> list[spf.Network]:
+def _always_matched(mechanism: spf.Mechanism, addresses: Collection[str]) -> list[spf.Network]:
     """Return the networks that a term such as mx/24 matches regardless of node health.
 
     A network qualifies if it contains all of the host's addresses of that address family.
     """
-    networks = {mechanism.around(member.target.address) for member in host.members}
+    networks = set(map(mechanism.around, addresses))
     versions = [network.version for network in networks]
     return [
         each for each in networks if each.num_addresses > 1 and versions.count(each.version) == 1

@@ -128,7 +128,9 @@ def test_doctor_names_the_fault_at_the_parent(lab: Lab, records: str, codes: set
     reported = {finding["code"] for finding in report["findings"]}
     # Whether a resolver copes with a fault depends on the server that it tries first.
     assert reported - ({"mx-unresolved"} if codes else set()) == codes, report
-    assert (done.returncode, report["unchecked"]) == (1 if codes else 0, [])
+    is_lame_above = records.startswith("corp NS")
+    unchecked = ["the SPF check cannot look up corp.test"] if is_lame_above else []
+    assert (done.returncode, report["unchecked"]) == (1 if codes else 0, unchecked)
 
 
 def test_doctor_reports_nodes_peers_and_notifications(lab: Lab) -> None:

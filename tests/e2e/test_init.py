@@ -4,7 +4,7 @@ NSD serves the root and the parent zone, and Unbound resolves, all in one networ
 """
 
 import json
-from contextlib import ExitStack
+from contextlib import ExitStack, contextmanager
 from pathlib import Path
 from tempfile import mkdtemp
 
@@ -56,6 +56,13 @@ class Deployment:
         self.space, self.directory = space, directory
         self.records = PLAIN_RECORDS
         self.parent = ExitStack()
+        self.servers = {name: ExitStack() for name in SERVERS}
+
+    def start(self, name):
+        """Start or restart a name server."""
+        self.servers[name].close()
+        path = self.directory / name / "rrdns.yaml"
+        self.servers[name].enter_context(serving(path, prefix=self.space.command()))
 
     def publish(self, records):
         """Restart the parent's name server with these records."""
@@ -69,8 +76,25 @@ class Deployment:
     def status(self):
         return json.loads(self.run("status", "--json").stdout)
 
-    def run(self, *words):
-        path = self.directory / "ns1" / "rrdns.yaml"
+    def findings(self):
+        done = self.run("doctor", "--json")
+        return {(each["subject"], each["code"]) for each in json.loads(done.stdout)["findings"]}
+
+    @contextmanager
+    def replaced(self, server, file, text):
+        """Replace a file of a name server, and reload that server, while the block runs."""
+        path = self.directory / server / file
+        before = path.read_text()
+        path.write_text(text)
+        try:
+            assert self.run("reload", server=server).returncode == 0
+            yield
+        finally:
+            path.write_text(before)
+            self.run("reload", server=server)
+
+    def run(self, *words, server="ns1"):
+        path = self.directory / server / "rrdns.yaml"
         return rrdns("-c", str(path), *words, prefix=self.space.command())
 
     def alerts(self):
@@ -119,12 +143,11 @@ def live(tmp_path_factory):
 
         written = directory / "written.yaml"
         names = [f"--nameserver={name}.example.test={ip}" for name, ip in SERVERS.items()]
-        options = ["--resolver", "127.0.0.1", "-o", str(written), *names]
+        options = ["--pool", "--resolver", "127.0.0.1", "-o", str(written), *names]
         done = rrdns("init", "example.test", *options, prefix=prefix)
         assert (done.returncode, done.stderr) == (0, ""), done.stderr
         assert printed_records(done.stdout, "Remove") == PLAIN_RECORDS
         deployment.records = printed_records(done.stdout, "Add")
-        deployment.publish(deployment.records)
         for name, address in SERVERS.items():
             path = directory / name / "rrdns.yaml"
             path.parent.mkdir()
@@ -133,8 +156,24 @@ def live(tmp_path_factory):
             path.write_text(f"{edited(written.read_text())}server: {{{own}}}\n")
             path.with_name("peers.key").touch(0o600)
             path.with_name("peers.key").write_text("0123456789abcdef0123456789abcdef\n")
-            stack.enter_context(serving(path, prefix=prefix))
+            stack.enter_context(deployment.servers[name])
+            deployment.start(name)
+        wait_until(
+            lambda: "not delegated to rrdns yet" in deployment.run("status").stdout, 60, "a check"
+        )
+        first = deployment.status()["delegation"]["checked"]
+        # A finding is confirmed in the second round.
+        wait_until(
+            lambda: deployment.status()["delegation"]["checked"] > first + 2, 60, "more checks"
+        )
+        deployment.status_before_delegation = deployment.status()
         yield deployment
+
+
+def test_nothing_alarms_before_the_first_delegation(live):
+    status = live.status_before_delegation
+    assert (status["delegation"]["state"], status["delegation"]["findings"]) == ("pending", [])
+    assert status["alerts"]["active"] == []
 
 
 def test_the_printed_changes_put_all_nodes_behind_all_names(live):
@@ -148,6 +187,33 @@ def test_the_printed_changes_put_all_nodes_behind_all_names(live):
         assert sorted(output.split()) == sorted(NODES.values())
 
 
+def test_doctor_finds_what_only_a_drain_a_restart_or_a_receiver_would_show(live):
+    live.publish(live.records)
+    with live.replaced("ns2", "peers.key", "fedcba9876543210fedcba9876543210\n"):
+        assert live.findings() == {(f"{SERVERS['ns2']}:53", "peer-secret")}
+    text = (live.directory / "ns1" / "rrdns.yaml").read_text()
+    with live.replaced("ns1", "rrdns.yaml", text.replace("http: null", 'http: "127.0.0.1:80"')):
+        assert live.findings() == {("server", "restart-needed")}
+    (live.directory / "ns1" / "notify.urls").touch(0o600)
+    with live.replaced(
+        "ns1", "rrdns.yaml", text.replace("command: [/bin/true]", "apprise_file: notify.urls")
+    ):
+        assert live.findings() == {("alerts", "notification-file")}
+    live.publish([*live.records, '@ TXT "v=spf1 mx -all"'])
+    assert live.findings() == {("example.test", "spf-rotation")}
+
+
+def test_a_delegation_that_was_lost_during_a_restart_alarms(live):
+    live.publish(live.records)
+    wait_until(lambda: live.status()["delegation"]["state"] == "ok", 60, "a good delegation")
+    live.servers["ns1"].close()
+    live.publish(PLAIN_RECORDS)
+    live.start("ns1")
+    wait_until(lambda: ("mx2.example.test", "not-delegated") in live.alerts(), 60, "the alert")
+    live.publish(live.records)
+    wait_until(lambda: not live.alerts(), 60, "the end of the alert")
+
+
 MX1 = "mx1.example.test."
 # For each fault: the start of the records to remove from the parent zone, and the record to add.
 FAULTS = {
@@ -155,6 +221,7 @@ FAULTS = {
     "ns-missing": (f"{MX1} 3600 IN NS ns2", ""),
     "ns-foreign": ((), f"{MX1} 3600 IN NS dns.example.test."),
     "ds-mismatch": ((), f"{MX1} 3600 IN DS 12345 13 2 {'AB' * 32}"),
+    "ns-alias": ("ns2.example.test.", f"ns2 CNAME box\nbox A {SERVERS['ns2']}"),
     "ns-unreachable": ("ns2.example.test.", f"ns2.example.test. 3600 IN A {NOWHERE}"),
 }
 

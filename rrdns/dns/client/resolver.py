@@ -78,7 +78,7 @@ class DnsClient:
 
     async def check(self) -> None:
         """Make sure that the resolver answers at all; raises ResolverUnavailableError."""
-        reply = await self._query_resolver(encoded(ROOT, NS, RECURSION_DESIRED))
+        reply = await self._query_resolver(encoded(ROOT, NS, RECURSION_DESIRED), NS)
         if reply is None:
             raise ResolverUnavailableError(
                 f"the resolver {self.resolver} does not answer: name another one with --resolver,"
@@ -114,18 +114,19 @@ class DnsClient:
         """
         flags = RECURSION_DESIRED if validated else RECURSION_DESIRED | CHECKING_DISABLED
         begun_at = asyncio.get_running_loop().time()
-        reply = await self._query_resolver(encoded(name, rrtype, flags, dnssec_ok=dnssec_ok))
+        question = encoded(name, rrtype, flags, dnssec_ok=dnssec_ok)
+        reply = await self._query_resolver(question, rrtype)
         self._failures = self._failures + 1 if reply and reply.rcode == SERVFAIL else 0
         is_silent = reply is None and self._answered_at < begun_at
         if is_silent or self._failures == _RESOLVER_FAILURES:
             await self.check()
         return reply
 
-    async def _query_resolver(self, question: bytes) -> Reply | None:
+    async def _query_resolver(self, question: bytes, rrtype: int) -> Reply | None:
         reply = None
         for _ in range(_TRIES + len(self._more)):
             asked = self.resolver
-            reply = await self._send(question, asked, _TIMEOUT_SECONDS)
+            reply = await self._send(question, rrtype, asked, _TIMEOUT_SECONDS)
             if reply is not None:
                 self._answered_at = asyncio.get_running_loop().time()
                 if reply.rcode != REFUSED or not self._more:
@@ -140,7 +141,7 @@ class DnsClient:
         if self._unanswered_servers >= _FIREWALL_FAILURES:
             return None
         question = encoded(name, rrtype, 0, dnssec_ok=True)
-        reply = await self._send(question, Endpoint(address, 53), _SERVER_TIMEOUT_SECONDS)
+        reply = await self._send(question, rrtype, Endpoint(address, 53), _SERVER_TIMEOUT_SECONDS)
         self._unanswered_servers = 0 if reply is not None else self._unanswered_servers + 1
         return reply
 
@@ -161,12 +162,14 @@ class DnsClient:
         found = await self.rdatas(name, TXT)
         return None if found is None else tuple(map(_joined, found))
 
-    async def _send(self, question: bytes, where: Endpoint, seconds: float) -> Reply | None:
+    async def _send(
+        self, question: bytes, rrtype: int, where: Endpoint, seconds: float
+    ) -> Reply | None:
         async with self._at_once:
             await self._pace.turn()
             self.asked += 1
             reply = await exchange(question, where, seconds)
-        return None if reply is None else read_reply(reply)
+        return None if reply is None else read_reply(reply, rrtype)
 
 
 def _joined(rdata: bytes) -> str:

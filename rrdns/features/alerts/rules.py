@@ -311,7 +311,8 @@ RULES: Final = (
     ),
     Rule(
         "RrdnsNothingAnswered", "page", "5m",
-        f"{_BY_INSTANCE} (rate(rrdns_dns_outside_responses_total[5m])) == 0",
+        f"{_BY_INSTANCE} (rate(rrdns_dns_outside_responses_total[5m])) == 0"
+        " unless on (instance) rrdns_delegation_awaited == 1",
         "{{ $labels.instance }} has answered no query for ten minutes",
         "No queries are arriving: check the delegation in the parent zone and the firewall (port"
         " 53, UDP and TCP). Queries for names that are not served here do not count.",

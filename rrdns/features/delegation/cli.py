@@ -14,6 +14,7 @@ from rrdns.features.delegation import cli_deployment
 from rrdns.features.delegation.expected import expected
 from rrdns.features.delegation.queries import check_dns, resolvers_of
 from rrdns.features.delegation.report import Report, SkippedCheck, document, line, report_of
+from rrdns.features.delegation.spf import check_spf
 from rrdns.model.errors import RrdnsError
 from rrdns.model.settings import Config, Endpoint
 
@@ -35,7 +36,8 @@ def doctor(path: str, resolver: Endpoint | None, as_json: bool) -> None:
     """Check the deployment from outside, and print a remedy for each finding.
 
     Checks the parent's NS, glue and DS records, each name server over UDP and TCP, the resolution
-    of each MX name, the SMTP port of each node, the peers, and that a notification channel exists.
+    of each MX name, the SPF records above them, each node, the peers and their secret, the
+    notification channels, and whether the running server waits for a restart.
     Exit 0: all is well, 1: there are findings, 2: no findings, but a check could not run.
 
     \b
@@ -68,12 +70,15 @@ def doctor(path: str, resolver: Endpoint | None, as_json: bool) -> None:
 
 async def _check(path: str, config: Config, resolvers: tuple[Endpoint, ...]) -> Report:
     wanted = expected(config)
+    hosts = {host.name: [each.target.address for each in host.members] for host in config.hosts()}
+    status = await asyncio.to_thread(cli_deployment.server_status, path)
     results = await asyncio.gather(
-        check_dns(wanted, resolvers),
+        check_dns(wanted, resolvers, lambda zones: check_spf(zones, hosts)),
         cli_deployment.check_nodes(config),
-        cli_deployment.check_peers(path, config, wanted),
+        cli_deployment.check_peers(config, wanted, status),
     )
-    return report_of(chain(*results, cli_deployment.check_notifications(config)))
+    local = cli_deployment.check_notifications(config), cli_deployment.check_restart(status)
+    return report_of(chain(*results, *local))
 
 
 def _print(report: Report) -> None:

@@ -1,13 +1,17 @@
-"""The checks of `rrdns doctor` beyond DNS: nodes, peers and notification channels."""
+"""The checks of `rrdns doctor` beyond DNS: nodes, peers, notifications and restarts."""
 
 import asyncio
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
+from typing import Any
 
 from rrdns.cli import client
 from rrdns.dns.client.direct import query_server
 from rrdns.dns.client.own_addresses import is_this_one
+from rrdns.features.alerts.url_files import file_problems
 from rrdns.features.delegation.expected import Expected
 from rrdns.features.delegation.report import Code, Finding, PassedCheck, Result, SkippedCheck
+from rrdns.features.peers.drains import is_secondary
+from rrdns.features.peers.protocol import NoReplyError, PeerClient, PeerError
 from rrdns.model.errors import RrdnsError, Severity
 from rrdns.model.names import ROOT
 from rrdns.model.rrtypes import SOA
@@ -16,6 +20,8 @@ from rrdns.model.targets import Check, Reason, Target
 from rrdns.prober.certificate_check import probe_hosts
 from rrdns.prober.helo_name import full_host_name
 from rrdns.web.view import uses
+
+Status = Mapping[str, Any]
 
 _PROBES_AT_ONCE = 100
 
@@ -45,12 +51,19 @@ async def check_nodes(config: Config) -> list[Result]:
     return await asyncio.gather(*(check(nodes[target], target) for target in checked))
 
 
-async def check_peers(path: str, config: Config, expected: Expected) -> list[Result]:
-    """Check that peers are configured and respond.
+def server_status(path: str) -> Status | None:
+    """Return the status of the local server, if it runs: `doctor` works on any machine."""
+    try:
+        return client.fetch_status(client.find_server(path, warn=False))
+    except RrdnsError:
+        return None
+
+
+async def check_peers(config: Config, expected: Expected, status: Status | None) -> list[Result]:
+    """Check that peers are configured, respond, and have the same secret.
 
     If the local server is running, also report the peers whose answers differ from its own.
     """
-    peers = [each for each in config.other_servers if not is_this_one(each, config.server.listen)]
     if not config.other_servers:
         has_several = any(len(zone.nameservers) > 1 for zone in expected.zones)
         if has_several and config.cluster is None and config.transfers is None:
@@ -58,13 +71,19 @@ async def check_peers(path: str, config: Config, expected: Expected) -> list[Res
             remedy = "List the addresses of all name servers under `peers`."
             return [Finding(Code.PEERS_MISSING, "peers", text, remedy, Severity.WARNING)]
         return []
-    differing = await asyncio.to_thread(_differing_peers, path)
+    compared = status["other_servers"] if status else ()
+    differing = {each["address"] for each in compared if each["state"] == "differs"}
     apex = expected.zones[0].apex if expected.zones else ROOT
 
-    async def check(peer: Endpoint) -> Result:
+    async def check(peer: Endpoint) -> Result | None:
+        if is_this_one(peer, config.server.listen):
+            # The running server may not have read the present secret yet.
+            return await _check_secret(config, peer) if status else None
         if await query_server(peer, apex, SOA) is None:
             remedy = "Start that server, open its port to this machine, or correct the address."
             return Finding(Code.PEER_UNREACHABLE, str(peer), "the peer does not answer", remedy)
+        if finding := await _check_secret(config, peer):
+            return finding
         if differing & {str(peer), peer.address}:
             text = "the peer's answers differ from this server's"
             remedy = (
@@ -73,23 +92,40 @@ async def check_peers(path: str, config: Config, expected: Expected) -> list[Res
             return Finding(Code.PEER_DIFFERS, str(peer), text, remedy, Severity.WARNING)
         return PassedCheck(str(peer), "the peer answers")
 
-    return await asyncio.gather(*map(check, peers))
+    return list(filter(None, await asyncio.gather(*map(check, config.other_servers))))
 
 
-def _differing_peers(path: str) -> set[str]:
+async def _check_secret(config: Config, peer: Endpoint) -> Finding | None:
+    """Send the signed request that starts a drain, unless drains reach the peer in another way."""
+    if config.peer_secret is None or config.cluster is not None or is_secondary(config, peer):
+        return None
     try:
-        status = client.fetch_status(client.find_server(path, warn=False))
-    except RrdnsError:
-        # No running server is not an error: `rrdns doctor` may be run on any machine.
-        return set()
-    return {each["address"] for each in status["other_servers"] if each["state"] == "differs"}
+        await PeerClient(peer, config.peer_secret).call({"op": "hello"})
+    except NoReplyError as error:
+        text = f"a drain would not reach this server: {error}"
+        return Finding(Code.PEER_UNREACHABLE, str(peer), text, "Open its DNS port for TCP.")
+    except PeerError as error:
+        text = f"a drain would not reach this server: {error}"
+        remedy = "Give all servers the same peers.secret_file and the right time, and reload each."
+        return Finding(Code.PEER_SECRET, str(peer), text, remedy)
+    return None
 
 
 def check_notifications(config: Config) -> Iterator[Result]:
-    """Check that the configuration has a notification channel."""
-    if config.alerts != type(config.alerts)():
-        yield PassedCheck("alerts", "a channel is configured; test it with `rrdns alerts --test`")
-    else:
+    """Check that there is a notification channel, and that its files are usable."""
+    if config.alerts == type(config.alerts)():
         text = "no notification channel is configured, so rrdns cannot report outages"
         remedy = "Add a channel under `alerts`, and try it with `rrdns alerts --test`."
         yield Finding(Code.NO_NOTIFICATION, "alerts", text, remedy, Severity.WARNING)
+    elif problems := file_problems(config.alerts):
+        remedy = "Correct the file, and try it with `rrdns alerts --test`."
+        yield from (Finding(Code.NOTIFICATION_FILE, "alerts", text, remedy) for text in problems)
+    else:
+        yield PassedCheck("alerts", "a channel is configured; test it with `rrdns alerts --test`")
+
+
+def check_restart(status: Status | None) -> Iterator[Result]:
+    """Check that the running server has no settings that wait for a restart."""
+    if status and (keys := status.get("restart_needed")):
+        text = f"the change of {', '.join(keys)} has no effect yet"
+        yield Finding(Code.RESTART_NEEDED, "server", text, "Restart rrdns.", Severity.WARNING)

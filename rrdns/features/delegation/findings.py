@@ -6,13 +6,21 @@ from rrdns.features.audit.codes import names, shown
 from rrdns.features.audit.findings import matches
 from rrdns.features.delegation.expected import ExpectedMx, ExpectedZone
 from rrdns.features.delegation.observed import ObservedZone, Parent, Referral, Resolution, Server
-from rrdns.features.delegation.report import Code, Finding, PassedCheck, Result, SkippedCheck
+from rrdns.features.delegation.report import (
+    MX_CODES,
+    Code,
+    Delegation,
+    Finding,
+    PassedCheck,
+    Result,
+    SkippedCheck,
+)
 from rrdns.model.errors import Severity
 from rrdns.model.names import is_below
+from rrdns.model.private_addresses import private
 
 _PARENT_CODES = (Code.NOT_DELEGATED, Code.WRONG_CUT, Code.NS_FOREIGN, Code.NS_MISSING, Code.GLUE)
-_SERVER_CODES = (Code.NS_NO_ADDRESS, Code.NS_UNREACHABLE, Code.NS_LAME)
-_MX_CODES = (Code.MX_UNRESOLVED, Code.MX_WRONG_ADDRESS)
+_SERVER_CODES = (Code.NS_NO_ADDRESS, Code.NS_ALIAS, Code.NS_UNREACHABLE, Code.NS_LAME)
 
 
 def judge_zone(zone: ExpectedZone, observed: ObservedZone) -> Iterator[Result]:
@@ -26,9 +34,23 @@ def judge_zone(zone: ExpectedZone, observed: ObservedZone) -> Iterator[Result]:
             remedy = f"Publish an A or AAAA record for {shown(name)}."
             yield Finding(Code.NS_NO_ADDRESS, subject, text, remedy)
         else:
-            yield SkippedCheck(subject, f"the resolver cannot look up {shown(name)}", _SERVER_CODES)
+            text = f"the resolver finds no public address of {shown(name)}"
+            yield SkippedCheck(subject, text, _SERVER_CODES)
+    for name in observed.aliases:
+        # RFC 2181, section 10.3.
+        text = f"the name server {shown(name)} is an alias, which BIND does not follow"
+        remedy = f"Replace the CNAME record of {shown(name)} by its A and AAAA records."
+        yield Finding(Code.NS_ALIAS, subject, text, remedy)
     for server in observed.servers:
         yield _server(subject, server, observed)
+        if private([server.address]):
+            yield _private_address(shown(server.name), [server.address])
+
+
+def _private_address(subject: str, addresses: Iterable[str]) -> Finding:
+    text = f"the private address {_listed(addresses)} cannot be reached from the Internet"
+    remedy = "Publish the public address. To check a node at its private one, set `check_address`."
+    return Finding(Code.PRIVATE_ADDRESS, subject, text, remedy, Severity.WARNING)
 
 
 def _parent(zone: ExpectedZone, parent: Parent) -> Iterator[Result]:
@@ -37,9 +59,15 @@ def _parent(zone: ExpectedZone, parent: Parent) -> Iterator[Result]:
     for finding in findings:
         note = " (the parent's servers disagree)" if len(parent.referrals) > 1 else ""
         yield finding._replace(text=finding.text + note)
+    if parent.referrals:
+        is_ours = all(each.nameservers & zone.nameservers.keys() for each in parent.referrals)
+        yield Delegation(subject, is_ours)
     if not parent.is_direct:
         text = "no name server of the parent zone replies to this machine on port 53"
         yield SkippedCheck(subject, text, _PARENT_CODES)
+    elif not findings and all(each.glue is None for each in parent.referrals):
+        text = "the parent's name servers serve this zone themselves, which hides their NS records"
+        yield PassedCheck(subject, text)
     elif not findings:
         yield PassedCheck(subject, f"the parent delegates this zone to {names(zone.nameservers)}")
 
@@ -147,8 +175,12 @@ def judge_mx(mx: ExpectedMx, resolution: Resolution) -> Result:
     """Check the addresses that the resolver returned for an MX name."""
     subject = shown(mx.name)
     if not resolution.is_certain:
-        text = f"the resolver fails for other names too ({resolution.failure})"
-        return SkippedCheck(subject, text, _MX_CODES)
+        text = (
+            f"the resolver returns {_listed(resolution.addresses)}, perhaps from an internal view"
+            if resolution.addresses
+            else f"the resolver fails for other names too ({resolution.failure})"
+        )
+        return SkippedCheck(subject, text, MX_CODES)
     if not resolution.addresses:
         text = f"the resolver finds no address ({resolution.failure}), so senders cannot use it"
         remedy = (
@@ -163,6 +195,8 @@ def judge_mx(mx: ExpectedMx, resolution: Resolution) -> Result:
             " until their TTL has passed."
         )
         return Finding(Code.MX_WRONG_ADDRESS, subject, text, remedy)
+    if unreachable := private(resolution.addresses):
+        return _private_address(subject, unreachable)
     return PassedCheck(subject, f"resolves to {_listed(resolution.addresses)}")
 
 

@@ -52,11 +52,15 @@ class Server(NamedTuple):
 
 
 class ObservedZone(NamedTuple):
-    """A zone's delegation and name servers; `without_address` maps NS names to their failure."""
+    """A zone's delegation and name servers.
+
+    `without_address` maps NS names to their failure. `aliases` are the NS names with a CNAME.
+    """
 
     parent: Parent
     servers: tuple[Server, ...] = ()
     without_address: Mapping[Name, "Resolution"] = MappingProxyType({})
+    aliases: tuple[Name, ...] = ()
 
 
 class Resolution(NamedTuple):
@@ -68,3 +72,4 @@ class Resolution(NamedTuple):
     addresses: frozenset[str] = frozenset()
     failure: str = ""
     is_certain: bool = True
+    is_alias: bool = False

@@ -17,15 +17,21 @@ class Code(StrEnum):
     NS_MISSING = "ns-missing"
     GLUE = "glue"
     NS_NO_ADDRESS = "ns-no-address"
+    NS_ALIAS = "ns-alias"
     NS_UNREACHABLE = "ns-unreachable"
     NS_LAME = "ns-lame"
     MX_UNRESOLVED = "mx-unresolved"
     MX_WRONG_ADDRESS = "mx-wrong-address"
+    PRIVATE_ADDRESS = "private-address"
+    SPF_ROTATION = "spf-rotation"
     NODE_UNREACHABLE = "node-unreachable"
     PEERS_MISSING = "peers-missing"
     PEER_UNREACHABLE = "peer-unreachable"
+    PEER_SECRET = "peer-secret"  # noqa: S105 - not a secret
     PEER_DIFFERS = "peer-differs"
     NO_NOTIFICATION = "no-notification"
+    NOTIFICATION_FILE = "notification-file"
+    RESTART_NEEDED = "restart-needed"
 
 
 class Finding(NamedTuple):
@@ -62,7 +68,15 @@ class PassedCheck(NamedTuple):
     text: str
 
 
-Result = Finding | SkippedCheck | PassedCheck
+class Delegation(NamedTuple):
+    """Whether the parent delegates the zone `subject` to any of our name servers."""
+
+    subject: str
+    is_ours: bool
+
+
+Result = Finding | SkippedCheck | PassedCheck | Delegation
+MX_CODES = (Code.MX_UNRESOLVED, Code.MX_WRONG_ADDRESS)
 
 
 class Report(NamedTuple):
@@ -71,6 +85,7 @@ class Report(NamedTuple):
     findings: tuple[Finding, ...] = ()
     unchecked: tuple[SkippedCheck, ...] = ()
     passed: tuple[PassedCheck, ...] = ()
+    delegations: tuple[Delegation, ...] = ()
 
     def hides(self, finding: Finding) -> bool:
         """Return whether the check that made an earlier finding could not run in this round."""
@@ -88,7 +103,22 @@ def report_of(results: Iterable[Result]) -> Report:
         tuple(sorted(findings, key=lambda finding: list(Code).index(finding.code))),
         tuple(each for each in distinct if isinstance(each, SkippedCheck)),
         tuple(each for each in distinct if isinstance(each, PassedCheck)),
+        tuple(each for each in distinct if isinstance(each, Delegation)),
     )
+
+
+def awaited(report: Report, ever_delegated: Collection[str]) -> list[str]:
+    """Return the zones that are waiting to go live, so that their findings are no faults.
+
+    Such a zone was never delegated to us, and the old records of its MX names lead to the nodes.
+    """
+    failing = [f".{each.subject}" for each in report.findings if each.code in MX_CODES]
+    return [
+        zone
+        for zone, is_ours in report.delegations
+        if not (is_ours or zone in ever_delegated)
+        and not any(name.endswith(f".{zone}") for name in failing)
+    ]
 
 
 def confirmed(active: Collection[Finding], previous: Report, latest: Report) -> tuple[Finding, ...]:
@@ -104,7 +134,7 @@ def confirmed(active: Collection[Finding], previous: Report, latest: Report) -> 
     return (*repeated, *(each for each in active if each.key not in keys and latest.hides(each)))
 
 
-def line(result: Result) -> str:
+def line(result: Finding | SkippedCheck | PassedCheck) -> str:
     """Return a result's subject and text."""
     return f"{result.subject}: {result.text}" if result.subject else result.text
 

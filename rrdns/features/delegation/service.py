@@ -15,18 +15,23 @@ from rrdns.features.delegation.report import (
     Finding,
     Report,
     SkippedCheck,
+    awaited,
     confirmed,
     document,
     line,
     report_of,
 )
+from rrdns.features.delegation.store import DelegationsFile
 from rrdns.features.delegation.web import families
+from rrdns.model.abridged import abridged
 from rrdns.model.errors import Severity
 from rrdns.model.settings import Config
 from rrdns.process.threads import run_in_thread
 from rrdns.service.component import Component
 from rrdns.service.features import Context
 from rrdns.service.publisher import Publisher
+from rrdns.service.state_directory import StateDirectory
+from rrdns.store.saver import Saver
 from rrdns.web.concerns import Concern, Level
 from rrdns.web.metric_family import Family
 
@@ -41,14 +46,18 @@ _SHOWN_FINDINGS = 4
 
 def create(context: Context) -> "DelegationMonitor":
     """Create the component that monitors the delegation."""
-    return DelegationMonitor(context.publisher)
+    return DelegationMonitor(context.publisher, context.state_directory)
 
 
 class DelegationMonitor(Component):
     """Checks the delegation periodically, and keeps the confirmed findings."""
 
-    def __init__(self, publisher: Publisher) -> None:
+    def __init__(self, publisher: Publisher, state_directory: StateDirectory) -> None:
         self._publisher = publisher
+        self._state_directory = state_directory
+        self._saver: Saver[frozenset[str]] | None = None
+        self._ever_delegated: frozenset[str] = frozenset()
+        self._awaited: list[str] = []
         self._has_started = False
         self._task: asyncio.Task[None] | None = None
         self._sha256 = ""
@@ -60,6 +69,10 @@ class DelegationMonitor(Component):
     async def start(self, stack: AsyncExitStack) -> None:
         """Start the first round of delegation checks."""
         self._has_started = True
+        if file := self._state_directory.file(DelegationsFile):
+            self._ever_delegated = file.load()
+            self._saver = Saver(file.path, lambda: self._ever_delegated, file.save)
+            self._saver.start(stack)
         stack.callback(self._stop)
         self.adopt(self._publisher.config)
 
@@ -71,6 +84,7 @@ class DelegationMonitor(Component):
         self._stop()
         if config.monitor_delegation is None:
             self._latest, self._active, self._checked_at = Report(), (), None
+            self._awaited = []
             return
         self._expected = expected(config)
         zones, mx_names = self._expected
@@ -94,13 +108,25 @@ class DelegationMonitor(Component):
                 # A bug in one round must not end the monitoring unnoticed.
                 _log.exception("event=delegation_unchecked: please report this error")
                 report = Report(unchecked=(SkippedCheck("", "internal error", tuple(Code)),))
-            self._record(report)
+            self._record(self._without_intended(report))
             if self._has_unconfirmed():
                 await asyncio.sleep(min(interval_seconds, _CONFIRM_SECONDS))
-            elif self._active:
+            elif self._active or self._awaited:
                 await asyncio.sleep(min(interval_seconds, _BROKEN_SECONDS))
             else:
                 await asyncio.sleep(interval_seconds)
+
+    def _without_intended(self, report: Report) -> Report:
+        """Drop the findings that must raise no alert, and remember the delegated zones."""
+        delegated = {zone for zone, is_ours in report.delegations if is_ours}
+        if not delegated <= self._ever_delegated:
+            self._ever_delegated |= delegated
+            if self._saver is not None:
+                self._saver.note_change()
+        self._awaited = awaited(report, self._ever_delegated)
+        # Private addresses are right for an internal mail system; only `doctor` warns of them.
+        faults = (each for each in report.findings if each.code is not Code.PRIVATE_ADDRESS)
+        return report._replace(findings=tuple(f for f in faults if f.subject not in self._awaited))
 
     def _record(self, report: Report) -> None:
         active = confirmed(self._active, self._latest, report)
@@ -128,7 +154,7 @@ class DelegationMonitor(Component):
     def _state(self) -> str:
         if self._active:
             return "broken"
-        if self._checked_at is None or self._has_unconfirmed():
+        if self._checked_at is None or self._has_unconfirmed() or self._awaited:
             return "pending"
         return "ok" if self._is_conclusive() else "unchecked"
 
@@ -157,6 +183,10 @@ class DelegationMonitor(Component):
         if findings:
             count = f"{len(findings)} finding{'' if len(findings) == 1 else 's'}"
             yield Concern(Level.WARNING, f"delegation: {count}; `rrdns doctor` has the remedies")
+        if self._awaited:
+            zones = abridged(self._awaited, _SHOWN_FINDINGS)
+            text = f"delegation: not delegated to rrdns yet, so without failover: {zones}"
+            yield Concern(Level.WARNING, text)
         if self._latest.unchecked:
             first = line(self._latest.unchecked[0])
             yield Concern(Level.OK, f"delegation: could not check: {first}")
@@ -166,4 +196,5 @@ class DelegationMonitor(Component):
         if self._task is None:
             return ()
         keys = dict.fromkeys((each.subject, str(each.code)) for each in self._active)
-        return families(tuple(keys), is_conclusive=self._is_conclusive())
+        is_awaited = len(self._awaited) == len(self._expected.zones) > 0
+        return families(tuple(keys), is_conclusive=self._is_conclusive(), is_awaited=is_awaited)

@@ -8,7 +8,10 @@ if TYPE_CHECKING:
 
 
 def families(
-    problems: Sequence[tuple[str, str]] = (), *, is_conclusive: bool = False
+    problems: Sequence[tuple[str, str]] = (),
+    *,
+    is_conclusive: bool = False,
+    is_awaited: bool = False,
 ) -> tuple["Family", ...]:
     """Return the metric families; each of `problems` is a name and a finding's code."""
     # Imported late: `rrdns status` needs only `broken_flow`, and must start quickly.
@@ -21,6 +24,9 @@ def families(
         Family("rrdns_delegation_checked", "gauge",
                "Whether the last check of the delegation was conclusive.",
                (), lambda _: [((), int(is_conclusive))]),
+        Family("rrdns_delegation_awaited", "gauge",
+               "1 before going live: no zone was ever delegated, and mail uses the old records.",
+               (), lambda _: [((), int(is_awaited))]),
     )  # fmt: skip
 
 

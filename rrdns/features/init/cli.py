@@ -52,7 +52,13 @@ def _nameservers(
     multiple=True,
     callback=_nameservers,
     help="A machine that will run rrdns; repeat it for each. Without ADDRESS, the name is looked"
-    " up.  [default: ns1 and ns2 in the parent zone]",
+    " up.  [default: ns1 and ns2 in the parent zone, without addresses]",
+)
+@click.option(
+    "--pool",
+    is_flag=True,
+    help="Put all nodes behind all MX names, even if their preferences differ. Only for nodes that"
+    " are interchangeable: a backup MX that forwards to another would bounce mail.",
 )
 @click.option(
     "-o",
@@ -67,24 +73,27 @@ def init(
     resolver: Endpoint | None,
     nameservers: dict[Name, tuple[str, ...]],
     output: str | None,
+    *,
+    pool: bool,
     as_json: bool,
 ) -> None:
     """Write a configuration from a domain's present MX records.
 
-    The addresses of the MX hosts of DOMAIN become the nodes, and every host returns all of them.
+    The addresses of the MX hosts of DOMAIN become the nodes. Each host returns the nodes of its MX
+    preference, or all nodes with --pool.
     Prints the changes for the parent zone, and changes nothing in DNS itself.
     Exit 0: written, 1: FILE exists or DOMAIN has no usable MX host, 2: a lookup failed.
 
     \b
-    Examples: rrdns init example.com -o rrdns.yaml
+    Examples: rrdns init example.com --pool -o rrdns.yaml
               rrdns init example.com --nameserver ns1.example.com=198.51.100.53 \\
                 --nameserver ns2.example.com=203.0.113.53 -o rrdns.yaml
     """
     if output is not None and os.path.lexists(output):
         raise RrdnsError(f"{output} exists, and init overwrites nothing: name another file")
-    lookup = Lookup([resolver] if resolver else system_resolvers())
+    lookup = Lookup((resolver,) if resolver else system_resolvers())
     try:
-        survey = asyncio.run(lookup.survey(domain, nameservers))
+        survey = asyncio.run(lookup.survey(domain, nameservers, is_pool=pool))
     except ResolverUnavailableError as error:
         raise UnreadableError(str(error)) from None
     configuration = text.configuration(survey, resolver)

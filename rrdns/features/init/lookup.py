@@ -1,22 +1,28 @@
-"""Reads a domain's MX hosts, their records and their parent zones through a resolver."""
+"""Reads a domain's MX hosts, their records and their parent zones from the public DNS."""
 
-import ipaddress
 from collections.abc import Mapping, Sequence
 
 from rrdns.config.hostnames import check_hostname
 from rrdns.config.scalars import checked_address
-from rrdns.dns.client.exchange import RECURSION_DESIRED, encoded, exchange
-from rrdns.dns.client.replies import Reply, read_reply, records
+from rrdns.dns.client.replies import Reply, records
 from rrdns.dns.client.resolver import ResolverUnavailableError
+from rrdns.features.delegation.report import Finding, line
+from rrdns.features.delegation.spf import check_spf
+from rrdns.features.delegation.zone_servers import (
+    ZoneServers,
+    address_in,
+    ancestors,
+    is_conclusive,
+    parent_of,
+)
 from rrdns.features.init.model import MxHost, NameServer, Record, Survey
 from rrdns.model.errors import RrdnsError
-from rrdns.model.names import ROOT, Name, is_below, suffix_offsets, to_text
+from rrdns.model.names import ROOT, Name, is_below, to_text
 from rrdns.model.rrtypes import (
     AAAA,
     CNAME,
     DNSKEY,
     MX,
-    NOERROR,
     NS,
     NXDOMAIN,
     SOA,
@@ -28,51 +34,69 @@ from rrdns.model.rrtypes import (
 )
 from rrdns.model.settings import Endpoint
 
-_TIMEOUT_SECONDS = 3.0
-_TRIES = 2
 # The usual record sets at or below an MX host name, as prefix and type. DNS cannot list them all.
 _HIDDEN = ((b"", MX), (b"", type_number("CAA")), (b"\x03_25\x04_tcp", TLSA))
+_UNUSED_LABEL = b"\x0errdns-wildcard"
 
 
 class Lookup:
     """Looks up a mail domain's DNS records; may raise ResolverUnavailableError."""
 
-    def __init__(self, resolvers: Sequence[Endpoint]) -> None:
-        self._resolvers = list(resolvers)
+    def __init__(self, resolvers: tuple[Endpoint, ...]) -> None:
+        self._zones = ZoneServers(resolvers)
         self._warnings: list[str] = []
+        self._from_resolver: Name | None = None
 
-    async def survey(self, domain: Name, nameservers: Mapping[Name, tuple[str, ...]]) -> Survey:
+    async def survey(
+        self, domain: Name, nameservers: Mapping[Name, tuple[str, ...]], *, is_pool: bool
+    ) -> Survey:
         """Look up `domain`; raises RrdnsError if it has no MX host that can be delegated.
 
         `nameservers` has the names that the operator chose, with their addresses if given.
         """
-        names = await self._own_exchanges(domain)
-        hosts = [host for name in names if (host := await self._host(name, domain))]
+        await self._zones.dns_client.check()
+        hosts = []
+        for name, preference in (await self._own_exchanges(domain)).items():
+            host = await self._host(name, preference, domain)
+            if host and (host.addresses or is_pool):
+                hosts.append(host)
+            elif host:
+                self._leave_out(name, "it has no address at present")
         if not any(host.addresses for host in hosts):
             problem = f"{to_text(domain)} has no MX host that has an address and can be delegated"
             raise RrdnsError("\n".join([*self._warnings, problem]))
         parents = dict.fromkeys(host.parent for host in hosts)
         signed = [parent for parent in parents if await self._rdatas(parent, DNSKEY)]
         servers = await self._nameservers(hosts, nameservers)
-        return Survey(tuple(hosts), servers, tuple(signed), tuple(self._warnings))
+        for result in await check_spf(self._zones, {h.name: h.addresses for h in hosts}, domain):
+            remedy = f". Before you delegate: {result.remedy}" if type(result) is Finding else ""
+            self._warnings.append(line(result) + remedy)
+        if self._from_resolver is not None:
+            self._warnings.append(
+                f"no name server of {to_text(self._from_resolver)} answers this machine, so init"
+                " relies on the resolver: compare the addresses with those in the zone"
+            )
+        return Survey(tuple(hosts), servers, tuple(signed), tuple(self._warnings), is_pool)
 
-    async def _own_exchanges(self, domain: Name) -> list[Name]:
-        """Return the MX host names by preference, without those of a third party."""
+    async def _own_exchanges(self, domain: Name) -> dict[Name, int]:
+        """Return the MX host names with their preferences, in order, without a third party's."""
         reply = await self._query(domain, MX)
-        rdatas = sorted(rdata for rdata, _ in records(reply, MX))
-        names = list(dict.fromkeys(rdata[2:] for rdata in rdatas if rdata[2:] != ROOT))
-        if not names:
+        preferences: dict[Name, int] = {}
+        for rdata, _ in sorted(records(reply, MX)):
+            if rdata[2:] != ROOT:
+                preferences.setdefault(rdata[2:], int.from_bytes(rdata[:2]))
+        if not preferences:
             problem = "does not exist" if reply.rcode == NXDOMAIN else "has no MX host"
             raise RrdnsError(f"{to_text(domain)} {problem}: name a domain that your nodes filter")
         # For a customer's domain, the preferred MX host is in the operator's zone.
-        is_own = any(is_below(name, domain) for name in names)
-        zone = domain if is_own else await self._zone_of(names[0])
-        for name in names:
+        is_own = any(is_below(name, domain) for name in preferences)
+        zone = domain if is_own else await self._zone_of(next(iter(preferences)))
+        for name in preferences:
             if not is_below(name, zone):
                 self._leave_out(name, f"it is outside {to_text(zone)}")
-        return [name for name in names if is_below(name, zone)]
+        return {name: number for name, number in preferences.items() if is_below(name, zone)}
 
-    async def _host(self, name: Name, domain: Name) -> MxHost | None:
+    async def _host(self, name: Name, preference: int, domain: Name) -> MxHost | None:
         try:
             check_hostname(name)
         except ValueError as error:
@@ -85,11 +109,8 @@ class Lookup:
             )
             return None
         addresses, owner = await self._addresses(name), to_text(name)
-        if not addresses:
-            self._warnings.append(f"{owner} has no address at present")
-        rrtype = NS if is_apex else CNAME
-        targets = await self._rdatas(name, rrtype)
-        replaced = [Record(owner, type_text(rrtype), to_text(target)) for target in targets]
+        delegation = await self._rdatas(name, NS) if is_apex else []
+        replaced = [Record(owner, "NS", to_text(target)) for target in delegation]
         hidden = [
             f"{to_text(prefix + name)} {type_text(rrtype)}"
             for prefix, rrtype in _HIDDEN
@@ -97,11 +118,12 @@ class Lookup:
         ]
         return MxHost(
             name,
-            parent=await self._zone_of(name[name[0] + 1 :]),
+            parent=await self._zone_of(parent_of(name)),
             addresses=tuple(address for address in addresses if self._is_usable(owner, address)),
-            replaced=tuple(replaced or (Record.of_address(owner, each) for each in addresses)),
+            replaced=tuple(replaced or await self._address_records(name, owner)),
             texts=tuple(await self._rdatas(name, TXT)),
             hidden=tuple(hidden),
+            preference=preference,
         )
 
     async def _nameservers(
@@ -109,12 +131,11 @@ class Lookup:
     ) -> tuple[NameServer, ...]:
         parent = hosts[0].parent
         of_parent = set(await self._rdatas(parent, NS))
-        if not chosen:
-            chosen = {b"\x03ns%d" % number + parent: () for number in (1, 2)}
-            if of_parent & chosen.keys():
-                chosen = {b"\x06rrdns%d" % number + parent: () for number in (1, 2)}
+        guessed = [b"\x03ns%d" % number + parent for number in (1, 2)]
+        if of_parent.intersection(guessed):
+            guessed = [b"\x06rrdns%d" % number + parent for number in (1, 2)]
         servers = []
-        for name, given in chosen.items():
+        for name in chosen or guessed:
             if any(is_below(name, host.name) for host in hosts):
                 raise RrdnsError(
                     f"the name server {to_text(name)} is at or below an MX host name:"
@@ -125,9 +146,18 @@ class Lookup:
                     f"{to_text(name)} is a name server of {to_text(parent)} already: rrdns cannot"
                     " listen on the same address and port as that server"
                 )
-            published = await self._addresses(name)
-            servers.append(NameServer(name, given or published, published))
+            # Whatever a guessed name points to now, it is not known to be a machine for rrdns.
+            server = await self._nameserver(name, chosen[name]) if chosen else NameServer(name)
+            servers.append(server)
         return tuple(servers)
+
+    async def _nameserver(self, name: Name, given: tuple[str, ...]) -> NameServer:
+        owner = to_text(name)
+        published = await self._address_records(name, owner)
+        # A wildcard above a name matches below that name only if it does not exist (RFC 4592).
+        if published == await self._address_records(_UNUSED_LABEL + name, owner):
+            return NameServer(name, given)
+        return NameServer(name, given or await self._addresses(name), published)
 
     def _leave_out(self, name: Name, reason: str) -> None:
         self._warnings.append(f"the MX host {to_text(name)} is left out: {reason}")
@@ -142,35 +172,37 @@ class Lookup:
 
     async def _zone_of(self, name: Name) -> Name:
         """Return the apex of the zone that contains a name."""
-        for ancestor in (name[offset:] for offset in suffix_offsets(name)):
+        for ancestor in (name, *ancestors(name)):
             if await self._rdatas(ancestor, SOA):
                 return ancestor
         return ROOT
 
     async def _addresses(self, name: Name) -> tuple[str, ...]:
         """Return a name's addresses in order, IPv4 first; an alias has those of its target."""
-        rdatas = []
-        for rrtype, length in ((A, 4), (AAAA, 16)):
-            reply = await self._query(name, rrtype)
-            rdatas += sorted(rdata for rdata, _ in records(reply, rrtype) if len(rdata) == length)
-        return tuple(str(ipaddress.ip_address(rdata)) for rdata in rdatas)
+        addresses = [
+            address_in(rrtype, rdata)
+            for rrtype in (A, AAAA)
+            for rdata, _ in sorted(records(await self._query(name, rrtype), rrtype))
+        ]
+        return tuple(filter(None, addresses))
+
+    async def _address_records(self, name: Name, owner: str) -> tuple[Record, ...]:
+        """Return a name's CNAME record, or else its A and AAAA records, as those of `owner`."""
+        if targets := await self._rdatas(name, CNAME):
+            return (Record(owner, "CNAME", to_text(targets[0])),)
+        return tuple(Record.of_address(owner, each) for each in await self._addresses(name))
 
     async def _rdatas(self, name: Name, rrtype: int) -> list[bytes]:
         return sorted(rdata for rdata, _ in records(await self._query(name, rrtype), rrtype, name))
 
     async def _query(self, name: Name, rrtype: int) -> Reply:
-        problem = "does not answer"
-        for resolver in self._resolvers * _TRIES:
-            query = encoded(name, rrtype, RECURSION_DESIRED)
-            message = await exchange(query, resolver, _TIMEOUT_SECONDS)
-            reply = None if message is None else read_reply(message, rrtype)
-            if reply is not None and reply.rcode in (NOERROR, NXDOMAIN):
-                # Begin with this resolver next time, so that a dead one costs only one timeout.
-                self._resolvers.sort(key=resolver.__ne__)
-                return reply
-            if reply is not None:
-                problem = f"returns an error (RCODE {reply.rcode})"
+        if (reply := await self._zones.query(name, rrtype)) is None:
+            self._from_resolver = self._from_resolver or name
+            reply = await self._zones.dns_client.query(name, rrtype)
+        if reply is not None and is_conclusive(reply):
+            return reply
+        problem = f"returns an error (RCODE {reply.rcode})" if reply else "does not answer"
         raise ResolverUnavailableError(
             f"cannot look up {to_text(name)} {type_text(rrtype)}: the resolver"
-            f" {self._resolvers[0]} {problem}; name another one with --resolver"
+            f" {self._zones.dns_client.resolver} {problem}; name another one with --resolver"
         )

@@ -33,22 +33,27 @@ class MxHost:
     replaced: tuple[Record, ...] = ()
     texts: tuple[bytes, ...] = ()
     hidden: tuple[str, ...] = ()
+    preference: int = 10
 
 
 @dataclass(frozen=True, slots=True)
 class NameServer:
-    """A machine that will run rrdns: the addresses that it should have, and those in DNS now."""
+    """A machine that will run rrdns: the addresses that it should have, and its records now."""
 
     name: Name
     addresses: tuple[str, ...] = ()
-    published: tuple[str, ...] = ()
+    published: tuple[Record, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)
 class Survey:
-    """The results of all DNS lookups for a domain; `hosts` are in the order of MX preference."""
+    """The results of all DNS lookups for a domain; `hosts` are in the order of MX preference.
+
+    `is_pool` is the operator's word that any node can take the mail of any MX host.
+    """
 
     hosts: tuple[MxHost, ...]
     nameservers: tuple[NameServer, ...]
     signed_parents: tuple[Name, ...] = ()
     warnings: tuple[str, ...] = ()
+    is_pool: bool = False

@@ -4,8 +4,9 @@ import re
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
-from rrdns.features.init.model import MxHost, Record, Survey
+from rrdns.features.init.model import MxHost, NameServer, Record, Survey
 from rrdns.model.names import to_text
+from rrdns.model.private_addresses import private
 
 # A TXT record of one string that needs no escapes in the configuration, such as an SPF record.
 _PLAIN_TEXT = re.compile(rb"[A-Za-z0-9 =:./~?+_-]+")
@@ -37,6 +38,19 @@ def _is_one_machine(host: MxHost) -> bool:
     return len({":" in address for address in host.addresses}) == len(host.addresses)
 
 
+def roles(survey: Survey) -> dict[int, set[str]]:
+    """Return the addresses of each MX preference; empty if all hosts return all nodes.
+
+    Senders treat hosts of equal preference as interchangeable already. A less preferred host may be
+    a backup that forwards by MX lookup, and bounces mail if it finds itself behind a better one.
+    """
+    addresses: dict[int, set[str]] = {}
+    for host in survey.hosts:
+        addresses.setdefault(host.preference, set()).update(host.addresses)
+    is_uniform = len(set(map(frozenset, addresses.values()))) == 1
+    return {} if survey.is_pool or is_uniform else addresses
+
+
 def copied_texts(host: MxHost) -> list[str]:
     """Return the host's TXT records that the configuration takes over."""
     return [
@@ -51,11 +65,9 @@ def changes(survey: Survey) -> Changes:
     remove: list[Record] = []
     add: list[Record] = []
     for server in survey.nameservers:
-        name = to_text(server.name)
-        remove += [
-            Record.of_address(name, a) for a in server.published if a not in server.addresses
-        ]
-        add += [Record.of_address(name, a) for a in server.addresses if a not in server.published]
+        wanted = [Record.of_address(to_text(server.name), each) for each in server.addresses]
+        remove += [record for record in server.published if record not in wanted]
+        add += [record for record in wanted if record not in server.published]
     for host in survey.hosts:
         name = to_text(host.name)
         delegation = [Record(name, "NS", to_text(server.name)) for server in survey.nameservers]
@@ -68,6 +80,21 @@ def changes(survey: Survey) -> Changes:
 def warnings(survey: Survey) -> Iterator[str]:
     """Yield what the operator must know before making the changes."""
     yield from survey.warnings
+    if roles(survey):
+        yield (
+            "the MX preferences differ, so each preference keeps its present addresses. If every"
+            " node can take any mail by itself, run init again with --pool: all names then return"
+            " all healthy nodes. Do not pool a backup MX that forwards to another MX host: it"
+            " would bounce mail"
+        )
+    machines: list[MxHost | NameServer] = [*survey.hosts, *survey.nameservers]
+    for each in machines:
+        if addresses := ", ".join(private(each.addresses)):
+            yield (
+                f"{to_text(each.name)} would have the private address {addresses}, which no"
+                " outside sender can reach. Use the public address, and `check_address` for a node"
+                " behind NAT. If DNS has an internal view here, name a public --resolver"
+            )
     for parent in survey.signed_parents:
         yield (
             f"the parent zone {to_text(parent)} is signed (DNSSEC). The delegated names will be"
@@ -92,8 +119,18 @@ def warnings(survey: Survey) -> Iterator[str]:
     if len(survey.nameservers) == 1:
         yield "there is only one name server: while it is down, no mail arrives"
     for server in survey.nameservers:
-        if not server.addresses:
-            yield (
-                f"the name server {to_text(server.name)} has no address: publish its A record"
-                " before you add the NS records, and list the address under `peers`"
-            )
+        yield from _about_nameserver(server)
+
+
+def _about_nameserver(server: NameServer) -> Iterator[str]:
+    name = to_text(server.name)
+    if not server.addresses:
+        yield (
+            f"the name server {name} has no address that init can rely on, so do not add the NS"
+            " records yet: run init again with --nameserver NAME=ADDRESS for each name server"
+        )
+    for record in server.published:
+        if record.type == "CNAME":
+            yield f"the name server {name} is an alias, which BIND does not follow: replace it"
+        elif record.value not in server.addresses:
+            yield f"{name} will lose its address {record.value}: check that nothing else needs it"

@@ -8,17 +8,15 @@ from rrdns.model.names import Name, to_text
 from rrdns.model.settings import Endpoint
 
 TTL_SECONDS = 3600
+_ENABLE = "   # CHANGE: enable"
 
 
 def configuration(survey: Survey, resolver: Endpoint | None) -> str:
     """Return the configuration file; `resolver` is the one to monitor the delegation with."""
-    domain = _bare(survey.hosts[0].parent)
     monitor = "true" if resolver is None else f'{{resolver: "{resolver}"}}'
     lines = [
         "# Use this same file on all name servers. docs/go-live.md has the next steps.",
         "",
-        "# Every host returns all healthy nodes.",
-        "nodes:",
         *_nodes(survey),
         "",
         "delegated:",
@@ -32,41 +30,66 @@ def configuration(survey: Survey, resolver: Endpoint | None) -> str:
         "# Alert if the parent zone no longer delegates the hosts to these name servers.",
         f"monitor_delegation: {monitor}",
         "",
-        "# CHANGE: enable notifications. The file has one Apprise URL per line (docs/alerts.md).",
-        "# alerts: {apprise_file: notify.urls}",
+        "# Notifications. The file has one Apprise URL per line (docs/alerts.md).",
+        f"# alerts: {{apprise_file: notify.urls}}{_ENABLE}",
         "",
-        "# By default the transaction check stops after MAIL FROM, and misses a node that passes",
-        "# mail unfiltered. Prepare a recipient (docs/filter-nodes.md), then enable:",
-        f"# health: {{transaction: {{recipient: probe@check.{domain}, samples: [gtube, eicar]}}}}",
+        *_health(survey),
     ]
     return "\n".join(lines) + "\n"
 
 
 def _nodes(survey: Survey) -> Iterator[str]:
+    roles = plan.roles(survey)
+    if roles:
+        yield "# Each host returns the healthy nodes of its role, which is its MX preference."
+    else:
+        yield "# Every host returns all healthy nodes."
+    yield "nodes:"
     for number, addresses in enumerate(plan.nodes(survey.hosts), 1):
-        value = _quoted(addresses[0]) if len(addresses) == 1 else _list(addresses)
+        by_role = [
+            f"mx{preference}: {_one_or_list(own)}"
+            for preference, of_role in roles.items()
+            if (own := [address for address in addresses if address in of_role])
+        ]
+        value = _mapping(by_role) if roles else _one_or_list(addresses)
         names = [_bare(host.name) for host in survey.hosts if addresses[0] in host.addresses]
         yield f"  filter{number}: {value}   # was behind {', '.join(names)}"
 
 
 def _hosts(survey: Survey) -> Iterator[str]:
-    if not any(host.texts or host.hidden for host in survey.hosts):
+    has_roles = bool(plan.roles(survey))
+    if not has_roles and not any(host.texts or host.hidden for host in survey.hosts):
         yield f"  hosts: {_list(_bare(host.name) for host in survey.hosts)}"
         return
     yield "  hosts:"
     for host in survey.hosts:
-        values = ", ".join(f'"{text}"' for text in plan.copied_texts(host))
-        records = f'records: {{"": {{type: TXT, values: [{values}]}}}}' if values else ""
-        yield f"    {_bare(host.name)}: {{{records}}}"
+        keys = [f"role: mx{host.preference}"] if has_roles else []
+        if values := ", ".join(f'"{text}"' for text in plan.copied_texts(host)):
+            keys.append(f'records: {{"": {{type: TXT, values: [{values}]}}}}')
+        yield f"    {_bare(host.name)}: {_mapping(keys)}"
+
+
+def _health(survey: Survey) -> list[str]:
+    domain, servers = _bare(survey.hosts[0].parent), [each.name for each in survey.nameservers]
+    spf = " ".join(["v=spf1", *(f"a:{_bare(name)}" for name in servers), "-all"])
+    addresses = f"sender: rrdns@monitor.{domain}, recipient: probe@check.{domain}"
+    return [
+        "# Only test messages find a node that passes mail unfiltered. First prepare the nodes",
+        "# (docs/filter-nodes.md), and publish the sender's domain, which the nodes must not host:",
+        f"#   monitor.{domain}. {TTL_SECONDS} IN MX 10 {to_text(servers[0])}",
+        f'#   monitor.{domain}. {TTL_SECONDS} IN TXT "{spf}"',
+        f"# health: {{transaction: {{{addresses}, samples: [gtube, eicar]}}}}{_ENABLE}",
+    ]
 
 
 def _peers(survey: Survey) -> Iterator[str]:
     if all(server.addresses for server in survey.nameservers):
         yield "peers:"
         yield f"  servers: {_list(server.addresses[0] for server in survey.nameservers)}"
-        yield "  # secret_file: peers.key"
+        yield f"  # secret_file: peers.key{_ENABLE}"
     else:
-        yield "# peers: {servers: [198.51.100.53, 203.0.113.53], secret_file: peers.key}   # CHANGE"
+        peers = "{servers: [198.51.100.53, 203.0.113.53], secret_file: peers.key}"
+        yield f"# peers: {peers}{_ENABLE}, with your addresses"
 
 
 def instructions(survey: Survey) -> str:
@@ -83,7 +106,13 @@ def instructions(survey: Survey) -> str:
         if not server.addresses
     ]
     lines += [f"  {name} {TTL_SECONDS} IN {rrtype} {value}" for name, rrtype, value in changes.add]
-    lines += ["", "Then run: rrdns doctor"]
+    lines += [
+        "",
+        "An MX name will lead to any of its healthy nodes. If it also serves IMAP, submission or",
+        "webmail, move those to another name first.",
+        "",
+        "Then run: rrdns doctor",
+    ]
     return "\n".join(lines)
 
 
@@ -97,3 +126,11 @@ def _quoted(value: str) -> str:
 
 def _list(values: Iterable[str]) -> str:
     return f"[{', '.join(map(_quoted, values))}]"
+
+
+def _one_or_list(values: list[str]) -> str:
+    return _quoted(values[0]) if len(values) == 1 else _list(values)
+
+
+def _mapping(entries: Iterable[str]) -> str:
+    return f"{{{', '.join(entries)}}}"

@@ -181,12 +181,13 @@ class Drains:
                 confirm(server, server.endpoint)
                 for server in servers
                 if server.endpoint is not None and not server.instance and not server.is_silent
-                if is_shared or _is_secondary(self._config, server.endpoint)
+                if is_shared or is_secondary(self._config, server.endpoint)
             )
         )
 
 
-def _is_secondary(config: Config, server: Endpoint) -> bool:
+def is_secondary(config: Config, server: Endpoint) -> bool:
+    """Return whether a server gets our zones, and so our drains, by zone transfer."""
     entries = () if config.transfers is None else config.transfers.secondaries
     address = ipaddress.ip_address(server.address)
     # Match only single addresses. An entry without a port is a network, which may also contain

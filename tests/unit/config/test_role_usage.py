@@ -84,3 +84,9 @@ def test_nodes_without_an_address_for_a_role() -> None:
         "warning: two, three, four and 1 more: these nodes have no address for the role primary,"
         " so a.test., b.test. cannot use them"
     ]
+
+
+def test_nodes_with_entirely_different_roles_are_kept_apart_on_purpose() -> None:
+    nodes = [node("one", "main"), node("two", "backup")]
+    hosts = "{a: {role: main}, b: {role: backup}}"
+    assert findings(nodes, hosts, a="one/main", b="two/backup") == []

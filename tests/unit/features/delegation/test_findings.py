@@ -5,7 +5,7 @@ import pytest
 from rrdns.features.delegation.expected import ExpectedMx, ExpectedZone
 from rrdns.features.delegation.findings import judge_mx, judge_zone
 from rrdns.features.delegation.observed import ObservedZone, Parent, Referral, Resolution, Server
-from rrdns.features.delegation.report import report_of
+from rrdns.features.delegation.report import Delegation, report_of
 from rrdns.model.names import from_text
 
 APEX, NS1, NS2, OTHER = map(from_text, ("mail.test.", "ns.mail.test.", "ns.b.test.", "ns.c.test."))
@@ -98,7 +98,34 @@ def test_each_server_needs_a_key_that_matches_a_ds_record(is_signed, ds, keys, r
         (Resolution(frozenset({"192.0.2.1", "192.0.2.9"})), ["error mx-wrong-address"]),
         (Resolution(failure="NXDOMAIN"), ["error mx-unresolved"]),
         (Resolution(failure="SERVFAIL", is_certain=False), ["unchecked"]),
+        (Resolution(frozenset({"127.0.1.1"}), is_certain=False), ["unchecked"]),
     ],
 )
 def test_an_mx_name_must_resolve_to_nodes(resolution, results):
     assert summary([judge_mx(ExpectedMx(APEX, addresses=ADDRESSES), resolution)]) == results
+
+
+def test_private_addresses_get_a_warning():
+    mx = judge_mx(ExpectedMx(APEX), Resolution(frozenset({"192.0.2.1", "10.0.0.1"})))
+    zone = judge_zone(ZONE, ObservedZone(PARENT, (FIRST, Server(NS2, "fd00::53"))))
+    assert summary([mx, *zone]) == ["warning private-address"] * 2
+
+
+def test_a_name_server_must_not_be_an_alias():
+    observed = ObservedZone(PARENT, (FIRST, SECOND), aliases=(NS2,))
+    assert summary(judge_zone(ZONE, observed)) == ["error ns-alias"]
+
+
+def test_a_delegation_that_cannot_be_seen_is_not_claimed():
+    observed = ObservedZone(Parent((REFERRAL._replace(glue=None),)))
+    assert "hides their NS records" in report_of(judge_zone(ZONE, observed)).passed[0].text
+
+
+@pytest.mark.parametrize(
+    ("nameservers", "verdicts"),
+    [([{NS1, OTHER}], [True]), ([{OTHER}], [False]), ([{NS1}, ()], [False]), ([], [])],
+)
+def test_a_delegation_is_ours_if_each_parent_server_names_one_of_ours(nameservers, verdicts):
+    parent = Parent(tuple(Referral(APEX, frozenset(each)) for each in nameservers), is_direct=False)
+    report = report_of(judge_zone(ZONE, ObservedZone(parent)))
+    assert report.delegations == tuple(Delegation("mail.test", each) for each in verdicts)

@@ -1,9 +1,11 @@
 from rrdns.features.delegation.report import (
     Code,
+    Delegation,
     Finding,
     PassedCheck,
     Report,
     SkippedCheck,
+    awaited,
     confirmed,
     document,
     line,
@@ -43,3 +45,13 @@ def test_a_finding_stays_only_while_its_own_check_cannot_run():
     assert after("", *Code) == (LOST, UNRESOLVED)
     assert after("mx1.test", Code.MX_UNRESOLVED) == (UNRESOLVED,)
     assert after("mx2.test", *Code) == ()
+
+
+def test_a_zone_is_awaited_only_before_its_first_delegation_and_while_mail_arrives():
+    undelegated = [Delegation("mx1.test", is_ours=False), LOST]
+    assert awaited(report_of(undelegated), ()) == ["mx1.test"]
+    assert awaited(report_of(undelegated), {"mx1.test"}) == []
+    assert awaited(report_of([*undelegated, UNRESOLVED]), ()) == []
+    assert awaited(report_of([Delegation("test", is_ours=False), UNRESOLVED]), ()) == []
+    assert awaited(report_of([Delegation("x1.test", is_ours=False), UNRESOLVED]), ()) == ["x1.test"]
+    assert awaited(report_of([Delegation("mx1.test", is_ours=True)]), ()) == []

@@ -3,6 +3,7 @@
 import json
 
 import pytest
+import yaml
 from click.testing import CliRunner
 from support.servers.fake_resolver import fake_resolver
 
@@ -10,6 +11,7 @@ from rrdns.cli import cli
 from rrdns.config.files.loader import load
 from rrdns.model.names import from_text, to_text
 from rrdns.model.rrtypes import TXT
+from tools.fences import of
 
 ZONE = (
     "example.com. 60 SOA a.provider.test. hostmaster.example.com. 1 1 1 1 1",
@@ -19,6 +21,7 @@ ZONE = (
     "mx1.example.com. 60 AAAA 2001:db8::11",
     "mx2.example.com. 60 A 192.0.2.21",
 )
+SERVERS = ("--nameserver=a.example.com=198.51.100.53", "--nameserver=b.example.com=203.0.113.53")
 
 
 @pytest.fixture
@@ -40,13 +43,77 @@ def answers(path):
 
 
 def test_all_nodes_are_behind_all_names(path):
-    result = init("example.com", "-o", str(path))
+    result = init("example.com", "--pool", "-o", str(path))
     addresses = ["192.0.2.11", "2001:db8::11", "192.0.2.21"]
     assert answers(path) == {"mx1.example.com.": addresses, "mx2.example.com.": addresses}
     assert "  mx1.example.com. IN AAAA 2001:db8::11\n" in result.stdout
     assert "  mx2.example.com. 3600 IN NS ns2.example.com.\n" in result.stdout
     assert "ns1.example.com. has no address" in result.stderr
     assert "signed" not in result.output
+    assert "--pool" not in result.output
+    assert "IMAP" in result.stdout
+
+
+@pytest.mark.parametrize(
+    ("exchanges", "expected"),
+    [
+        ({"a": (10, "1"), "b": (20, "2")}, {"a": "1", "b": "2"}),
+        ({"a": (10, "1"), "b": (10, "2")}, {"a": "12", "b": "12"}),
+        ({"a": (10, "1"), "b": (10, "2"), "c": (20, "3")}, {"a": "12", "b": "12", "c": "3"}),
+        ({"a": (10, "1"), "b": (20, "12"), "c": (30, "2")}, {"a": "1", "b": "12", "c": "2"}),
+        ({"a": (10, "12"), "b": (20, "12")}, {"a": "12", "b": "12"}),
+        ({"a": (5, ""), "b": (10, "12")}, {"b": "12"}),
+    ],
+)
+def test_without_pool_each_preference_keeps_its_addresses(path, exchanges, expected):
+    zone = [ZONE[0]]
+    for name, (preference, digits) in exchanges.items():
+        zone.append(f"example.com. 60 MX {preference} {name}.example.com.")
+        zone += [f"{name}.example.com. 60 A 192.0.2.{digit}" for digit in digits]
+    result = init("example.com", "-o", str(path), records=zone)
+    digits = {name[0]: "".join(sorted(a[-1] for a in each)) for name, each in answers(path).items()}
+    assert digits == expected
+    assert ("--pool" in result.stderr) == (len(set(expected.values())) > 1)
+
+
+def test_a_backup_mx_gives_a_configuration_without_warnings(path):
+    init("example.com", "-o", str(path), *SERVERS)
+    assert load(path).advice == ()
+
+
+@pytest.mark.parametrize(
+    ("texts", "owner"),
+    [
+        ({"": "mx"}, "example.com"),
+        ({"": "a:mx2.example.com"}, "example.com"),
+        ({"": "a:smtp.example.com"}, "example.com"),
+        ({"": "include:_spf.example.com", "_spf.": "mx:example.com"}, "_spf.example.com"),
+        ({"mx2.": "a"}, "mx2.example.com"),
+        ({"": "ip4:192.0.2.0/24"}, None),
+        ({"": "mx ip4:192.0.2.0/24 ip6:2001:db8::/64"}, None),
+        ({"": "a:mx2.example.com a:filter2.example.net"}, None),
+        ({"": "a -mx include:example.com include:%{i}.example.com a:%{i}.example.com"}, None),
+    ],
+)
+def test_spf_that_depends_on_the_rotation_gets_a_warning(texts, owner):
+    more = ["smtp.example.com. 60 CNAME mx2.example.com.", "filter2.example.net. 60 A 192.0.2.21"]
+    more += [f'{label}example.com. 60 TXT "v=spf1 {text} -all"' for label, text in texts.items()]
+    document = json.loads(init("example.com", "--json", records=(*ZONE, *more)).stdout)
+    owners = [each.partition(":")[0] for each in document["warnings"] if "SPF" in each]
+    assert owners == ([owner] if owner else [])
+
+
+def test_an_spf_record_that_cannot_be_read_is_no_pass():
+    zone = (*ZONE, 'example.com. 60 TXT "v=spf1 include:spf.test -all"')
+    result = init("example.com", records=zone, failing=["spf.test."])
+    assert (result.exit_code, "SPF check cannot look up spf.test" in result.stderr) == (0, True)
+
+
+def test_the_addresses_of_guessed_names_are_not_used():
+    more = [f"ns{number}.example.com. 60 A 192.0.2.80" for number in (1, 2)]
+    result = init("example.com", records=(*ZONE, *more))
+    assert "192.0.2.80" not in result.output
+    assert "--nameserver NAME=ADDRESS" in result.stderr
 
 
 def test_without_a_file_standard_output_is_the_configuration(path):
@@ -66,6 +133,20 @@ def test_the_commented_lines_are_valid(path):
     config = load(path).config
     assert len(config.other_servers) == 2
     assert config.probe_defaults.transaction.recipient == "probe@check.example.com"
+    assert config.probe_defaults.transaction.sender == "rrdns@monitor.example.com"
+
+
+def test_each_line_to_edit_is_marked():
+    lines = init("example.com", *SERVERS).stdout.splitlines()
+    marked = [line.split()[1] for line in lines if "CHANGE" in line]
+    assert marked == ["secret_file:", "alerts:", "health:"]
+    assert any('TXT "v=spf1 a:a.example.com a:b.example.com -all"' in line for line in lines)
+
+
+def test_the_health_block_is_the_one_of_the_manual():
+    [line] = [each for each in init("example.com").stdout.splitlines() if "# health:" in each]
+    manual = [yaml.safe_load(each.text) for each in of("yaml", "") if "filter-nodes" in str(each)]
+    assert yaml.safe_load(line.removeprefix("# ")) == manual[0]
 
 
 @pytest.mark.parametrize("is_link", [False, True])
@@ -90,13 +171,20 @@ def test_json_with_a_signed_parent_and_other_records(path):
         "b.example.com. 60 A 203.0.113.53",
     )
     servers = ("--nameserver", "a.example.com=198.51.100.53", "--nameserver", "b.example.com")
-    result = init("example.com", "-o", str(path), "--json", *servers, records=ZONE + more)
+    result = init("example.com", "--pool", "-o", str(path), "--json", *servers, records=ZONE + more)
     document = json.loads(result.stdout)
     assert (document["changed"], document["signed_parents"]) == (True, ["example.com."])
     assert [record for record in document["add"] if record["type"] != "NS"] == [
         {"name": "a.example.com.", "type": "A", "value": "198.51.100.53", "ttl": 3600}
     ]
-    expected = ("backup.provider.test. is left out", "apex", "is signed", "mx2.example.com. TLSA")
+    expected = (
+        "backup.provider.test. is left out",
+        "apex",
+        "`a` in its SPF",
+        "relies on the resolver",
+        "is signed",
+        "mx2.example.com. TLSA",
+    )
     for warning, words in zip(document["warnings"], expected, strict=True):
         assert words in warning
     config = load(path).config
@@ -121,7 +209,7 @@ def test_an_alias_an_earlier_delegation_and_an_unusable_address():
         "mx2.example.com. 60 NS old.test.",
         "mx2.example.com. 60 AAAA ::",
     )
-    document = json.loads(init("example.com", "--json", records=ZONE + more).stdout)
+    document = json.loads(init("example.com", "--pool", "--json", records=ZONE + more).stdout)
     assert [tuple(record.values()) for record in document["remove"][2:]] == [
         ("mx2.example.com.", "NS", "old.test."),
         ("alias.example.com.", "CNAME", "mx1.example.com."),

@@ -31,8 +31,12 @@ def test_each_address_belongs_to_one_node(hosts, nodes):
 
 def test_only_differing_records_are_changed():
     servers = (
-        NameServer(NS1, ("192.0.2.53",), published=("192.0.2.53",)),
-        NameServer(NS2, ("2001:db8::53",), published=("192.0.2.9",)),
+        NameServer(
+            NS1, ("192.0.2.53",), published=(Record("ns1.example.com.", "A", "192.0.2.53"),)
+        ),
+        NameServer(
+            NS2, ("2001:db8::53",), published=(Record("ns2.example.com.", "A", "192.0.2.9"),)
+        ),
     )
     present = tuple(Record("mx.example.com.", "NS", name) for name in ("ns1.example.com.", "old."))
     changes = plan.changes(Survey((host("10.0.0.1", replaced=present, texts=(b"\2hi",)),), servers))
@@ -47,7 +51,22 @@ def test_only_differing_records_are_changed():
     ]
 
 
-TWO = (host("10.0.0.1"), host("10.0.0.2"))
+TWO = (host("192.0.2.1"), host("192.0.2.2"))
+BACKUP = (TWO[0], host("192.0.2.2", preference=20))
+
+
+def with_ns2(address, *record):
+    published = (Record("ns2.example.com.", *record),) if record else ()
+    return Survey(TWO, (SERVERS[0], NameServer(NS2, (address,), published)))
+
+
+def test_only_the_operator_pools_different_preferences():
+    assert plan.roles(Survey(BACKUP, SERVERS)) == {10: {"192.0.2.1"}, 20: {"192.0.2.2"}}
+    assert plan.roles(Survey(BACKUP, SERVERS, is_pool=True)) == {}
+
+
+def test_a_published_name_server_needs_no_warning():
+    assert list(plan.warnings(with_ns2("192.0.2.54", "A", "192.0.2.54"))) == []
 
 
 @pytest.mark.parametrize(
@@ -55,7 +74,12 @@ TWO = (host("10.0.0.1"), host("10.0.0.2"))
     [
         (Survey(TWO, SERVERS, signed_parents=(PARENT,)), "example.com. is signed"),
         (Survey(TWO[:1], SERVERS), "only one node"),
-        (Survey((host("10.0.0.1", "10.0.0.2"),), SERVERS), "several addresses"),
+        (Survey((host("192.0.2.1", "192.0.2.2"),), SERVERS), "several addresses"),
+        (Survey(BACKUP, SERVERS), "--pool"),
+        (Survey((*TWO, host("10.0.0.1")), SERVERS), "private address 10.0.0.1,"),
+        (with_ns2("127.0.1.1"), "private address 127.0.1.1,"),
+        (with_ns2("192.0.2.54", "CNAME", "box.test."), "is an alias"),
+        (with_ns2("192.0.2.54", "A", "192.0.2.80"), "will lose its address 192.0.2.80"),
         (Survey(TWO, SERVERS[:1]), "only one name server"),
         (Survey(TWO, (SERVERS[0], NameServer(NS2))), "ns2.example.com. has no address"),
         (Survey((*TWO, host(hidden=("x. CAA",))), SERVERS), "hide x. CAA"),
