@@ -1,5 +1,8 @@
 """The command `rrdns schema`."""
 
+import json
+from importlib.resources import files
+
 import click
 
 from rrdns.cli.options import print_json
@@ -18,4 +21,10 @@ def schema() -> None:
     \b
     Example: rrdns schema > rrdns.schema.json
     """
-    print_json(json_schema(root_model(Item)))
+    document = json_schema(root_model(Item))
+    # `make docs` generates this file from the tables of docs/configuration.md.
+    descriptions = json.loads((files("rrdns.config") / "descriptions.json").read_bytes())
+    for name, part in {"": document, **document["definitions"]}.items():
+        texts, keys = descriptions.get(name, {}), part["properties"]
+        part["properties"] = {key: {"description": texts.get(key, "")} | keys[key] for key in keys}
+    print_json(document)

@@ -54,11 +54,10 @@ def _of_type(annotation: Any, definitions: dict[str, JsonSchema]) -> JsonSchema:
     if annotation is Any:
         return {}
     name = annotation.__name__.removesuffix("Model")
-    # Two features may have schema classes of the same name. The second is then inlined, not
-    # referenced.
     schema = _of_model(annotation, definitions)
-    if definitions.setdefault(name, schema) != schema:
-        return schema
+    # Two features may have schema classes of the same name.
+    while definitions.setdefault(name, schema) != schema:
+        name = f"Other{name}"
     return {"$ref": f"#/definitions/{name}"}
 
 
@@ -91,5 +90,7 @@ def _or_null(schema: JsonSchema) -> JsonSchema:
         return {**schema, "type": list(dict.fromkeys([*types, "null"]))}
     if "enum" in schema:
         return {"enum": list(dict.fromkeys([*schema["enum"], None]))}
-    forms = schema.get("anyOf", [schema])
+    # Among alternatives that fit equally badly, editors report the errors of the first. That should
+    # be the mapping, so that a misspelled key is not answered with the values of a switch.
+    forms = sorted(schema.get("anyOf", [schema]), key=lambda form: "enum" in form)
     return schema if not schema or _NULL in forms else {"anyOf": [*forms, _NULL]}

@@ -102,6 +102,12 @@ def test_both_refuse_a_mistake(text):
     assert schema_errors(text)
 
 
+def test_a_switch_is_listed_after_the_mapping_whose_errors_editors_should_report():
+    mapping, switch, _ = SCHEMA["definitions"]["Health"]["properties"]["transaction"]["anyOf"]
+    assert {"$ref": "#/definitions/Transaction"} in mapping["anyOf"]
+    assert True in switch["enum"]
+
+
 def test_classes_of_one_name_keep_their_own_keys_and_short_forms_are_allowed():
     def part(annotation):
         return type("PartModel", (Model,), {"__annotations__": {"key": annotation}})
