@@ -10,7 +10,15 @@ from rrdns.model.settings import Config
 from rrdns.model.targets import Check
 from rrdns.web.status import node_entry
 from rrdns.web.view import TargetUse, View, exceptions, held_until
-from rrdns.web.words import age_text, hold_text, left_text, result_text, warning_text
+from rrdns.web.words import (
+    age_text,
+    hold_text,
+    left_text,
+    pending_text,
+    result_text,
+    tested_text,
+    warnings_of,
+)
 
 _NODE_KEYS = (
     "state",
@@ -23,6 +31,7 @@ _NODE_KEYS = (
     "tested",
     "warnings",
 )
+_VERDICTS = {"up": "passing its checks", "down": "failing its checks", "unknown": "not checked"}
 
 
 def explanation(view: View, name: str | None, rrtype: str | None) -> dict[str, Any]:
@@ -75,17 +84,15 @@ def _live(use: TargetUse, node: dict[str, Any], unix_now: float) -> str:
     if override := node["override"]:
         words.append(f"set {age_text(unix_now - override['since'])} ago")
         if override["until"] is not None:
-            words.append(f"for another {left_text(override['until'] - unix_now)}")
-    probed = node["probed"]
+            words[-1] += f", for another {left_text(override['until'] - unix_now)}"
+    state, age = node["probed"]["state"], age_text(unix_now - node["probed"]["since"])
     if use.target.settings.check is Check.NONE and not node["checks"]:
         words.append("never checked")
     else:
-        words.append(
-            f"health checks say {probed['state']} for {age_text(unix_now - probed['since'])}"
-        )
+        words.append(pending_text(node) or f"{_VERDICTS[state]} for {age}")
     if last := node["last"]:
-        words.append(f"the last one {age_text(unix_now - last['at'])} ago: {result_text(last)}")
+        words.append(f"{result_text(last)} ({age_text(unix_now - last['at'])} ago)")
     if node["tested"]:
-        words.append(f"passed: {' '.join(node['tested'])}")
-    words += (f"warning: {warning_text(warning)}" for warning in node["warnings"])
-    return ", ".join(words)
+        words.append(tested_text(node["tested"]))
+    words += (f"warning: {text}" for text in warnings_of(node).values())
+    return "; ".join(words)

@@ -1,10 +1,47 @@
-"""Text for ages and probe results."""
+"""Turns the codes and times of the status JSON into text for people."""
 
 import time
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from typing import Any
 
 _UNITS = (("d", 86400), ("h", 3600), ("m", 60))
+# The names of the phases of an SMTP session, and of the entries of a node's `tested`.
+STEPS = {
+    "tcp": "the TCP connection",
+    "banner": "the greeting",
+    "ehlo": "EHLO",
+    "starttls": "STARTTLS",
+    "mail": "MAIL FROM",
+    "rcpt": "RCPT TO",
+    "data": "DATA",
+    "message": "the test message",
+    "gtube": "GTUBE",
+    "eicar": "EICAR",
+}
+# The results that read the same in every phase.
+_RESULTS = {
+    "ok": "ok",
+    "local": "this server could not send the check",
+    "rate_limited": "the checks are rate-limited",
+    "greylisted": "the checks are greylisted",
+    "agent_down": "reported down by its agent",
+    "agent_drain": "drained by its agent",
+    "command_failed": "the command check failed",
+}
+_TIMEOUTS = ("timeout", "stalls")
+_CONNECT_FAILURES = {
+    "timeout": "connection timed out",
+    "unreachable": "connection refused, or no route",
+}
+# What precedes a warning's text. The text of any other warning is a sentence already.
+_WARNINGS = {
+    "rate_limited": _RESULTS["rate_limited"],
+    "greylisted": _RESULTS["greylisted"],
+    "inconclusive": "a check cannot tell",
+    "slow": "the transaction check is slow",
+    "agent_unreachable": "the agent cannot be reached",
+    "command_warning": "the command check warns",
+}
 
 
 def age_text(seconds: float) -> str:
@@ -41,45 +78,101 @@ def hold_text(held_out: Mapping[str, Any], now: float) -> str:
     return f"held out until {clock} ({left_text(until - now)}) if no check fails"
 
 
-def result_text(last: dict[str, Any]) -> str:
-    """Return the result of a probe, from its entry in the status: ``timeout in banner``."""
-    # Servers of earlier releases do not send the key "check".
-    check = last.get("check", "fast")
-    words = [] if check == "fast" else [f"{check} check:"]
-    words.append(_outcome(last["result"], last["phase"]))
-    if last["code"] is not None:
-        words.append(str(last["code"]))
-    elif last["text"] and last["phase"] == "connect":
-        words[-1] += ":"
-    if last["text"]:
-        words.append(last["text"])
-    return " ".join(words)
+def result_text(last: Mapping[str, Any]) -> str:
+    """Return a check result from the status as a sentence: ``MAIL FROM deferred: 451 ...``.
+
+    The subject is left out, because the sentence follows the name of one or more nodes.
+    """
+    reason, reply = last["result"], " ".join(map(str, filter(None, (last["code"], last["text"]))))
+    if reason == "unfiltered":
+        return str(last["text"])
+    if reason in _RESULTS:
+        return _with_detail(_RESULTS[reason], reply)
+    if reason != "inconclusive":
+        return _smtp_text(last, reply)
+    detail = _smtp_text(last, reply) if last["phase"] else reply
+    return _with_detail(f"the {last['check']} check cannot tell", detail)
 
 
-def _outcome(result: str, phase: str | None) -> str:
-    if phase != "connect":
-        return f"{result} in {phase}" if phase else result
-    if result == "unreachable":
-        return "unreachable (connection failed)"
-    return f"{'local error' if result == 'local' else result} while connecting"
+def _smtp_text(last: Mapping[str, Any], reply: str) -> str:
+    """Describe where and how an SMTP session failed."""
+    reason, phase, code = last["result"], last["phase"], last["code"] or 0
+    step = STEPS.get(phase, phase)
+    if phase == "connect":
+        words = _CONNECT_FAILURES.get(reason, "connection failed")
+    elif phase == "tls":
+        words = "TLS handshake timed out" if reason in _TIMEOUTS else "TLS failed"
+    elif reason in _TIMEOUTS:
+        words = "sent no greeting in time" if phase == "banner" else f"no reply to {step} in time"
+    elif not reply:
+        words = "sent no greeting" if phase == "banner" else f"no reply to {step}"
+        words += "" if reason == "inconclusive" else ", and closed the connection"
+    elif reason == "tls" and code == 250:
+        return "STARTTLS is not offered"
+    elif reason == "protocol" or code < 400:
+        words = "sent an invalid greeting" if phase == "banner" else f"invalid reply to {step}"
+    elif phase == "banner":
+        return f"greeted with {reply}"
+    elif phase == "message":
+        # Rejecting test spam is no failure, so a rejection here is that of the control message.
+        words = "test message deferred" if code < 500 else "harmless test message rejected"
+    else:
+        words = f"{step} {'deferred' if code < 500 else 'rejected'}"
+    return _with_detail(words, reply)
+
+
+def _with_detail(words: str, detail: str | None) -> str:
+    return f"{words}: {detail}" if detail else words
+
+
+def warning_text(warning: Mapping[str, str], last: Mapping[str, Any] | None = None) -> str:
+    """Return a warning from the status as a sentence; `last` is the result that it came with."""
+    if last and last["result"] == warning["warning"]:
+        return result_text(last)
+    words = _WARNINGS.get(warning["warning"])
+    return _with_detail(words, warning["text"]) if words else warning["text"]
+
+
+def warnings_of(node: Mapping[str, Any]) -> dict[tuple[str, str], str]:
+    """Return the sentence for each warning of a node's status entry, by check and warning code."""
+    # Servers of earlier releases send neither "warnings" nor "checks".
+    return {
+        (each["check"], each["warning"]): warning_text(each, node["checks"][each["check"]]["last"])
+        for each in node.get("warnings", ())
+    }
+
+
+def pending_text(node: Mapping[str, Any]) -> str:
+    """Name the checks that an address must pass before it returns to DNS; "" if there are none."""
+    checks = node.get("pending")
+    return f"waiting to pass the {' and the '.join(checks)} check" if checks else ""
+
+
+def state_reason(node: Mapping[str, Any]) -> str:
+    """Return why an address does not count as healthy; "" if its status entry shows no cause."""
+    last, failed = node["last"], node.get("failed")
+    if node["state"] == "down" and not failed and node.get("votes") and not node["override"]:
+        return f"the cluster voted it down ({votes_text(node['votes'])})"
+    if last and last["result"] != "ok":
+        return result_text(last)
+    return "recovering: the last check passed" if last and failed else pending_text(node)
 
 
 def checks_text(node: Mapping[str, Any]) -> str:
-    """Describe a node's warnings and the steps that passed; "" if there is nothing to show.
+    """Describe what an address waits for, its warnings, and what was tested; "" if nothing.
 
-    The steps are listed only for a node that has other health checks besides the regular SMTP
-    check.
+    The tested steps are listed only for a node that has other checks besides the fast one.
     """
-    words = [f"warning: {each['check']} {each['warning']}" for each in node.get("warnings", ())]
+    words = [pending_text(node), *(f"warning: {text}" for text in warnings_of(node).values())]
     if node.get("tested") and node["checks"].keys() - {"fast"}:
         steps = [step for step in node["tested"] if step not in ("tcp", "banner")]
-        words.append(f"passed: {' '.join(steps or node['tested'])}")
-    return "; ".join(words)
+        words.append(tested_text(steps or node["tested"]))
+    return "; ".join(filter(None, words))
 
 
-def warning_text(warning: Mapping[str, str]) -> str:
-    """Return a warning about a check, from its entry in the status."""
-    return f"{warning['check']} check: {warning['warning']}: {warning['text']}"
+def tested_text(steps: Iterable[str]) -> str:
+    """List the entries of a node's `tested`: ``passed EHLO, MAIL FROM, control, GTUBE``."""
+    return f"passed {', '.join(STEPS.get(step, step) for step in steps)}"
 
 
 def leads_of(host: Mapping[str, Any]) -> Mapping[str, int]:

@@ -90,7 +90,7 @@ def test_a_failed_node_and_a_blind_server_alert_once_each(tmp_path: Path) -> Non
             mail = told(1)
             assert mail["To"] == RECIPIENT
             assert mail["Subject"] == (f"ns1: filter2/primary (10.25.0.2) takes no mail. {FLOW}")
-            assert "why: unreachable (connection failed)" in mail.get_content()
+            assert "why: connection refused, or no route" in mail.get_content()
             code, line = check()
             assert (code, f"{FLOW}; filter2 is down since" in line) == (
                 1,

@@ -82,7 +82,7 @@ def test_a_healthy_node_and_its_host() -> None:
         "in",
         "2h",
         "75 %",
-        "ok 250 mx ready (4 ms, 2s ago)",
+        "ok: 250 mx ready (4 ms, 2s ago)",
     ]
     assert "192.0.2.11 (75 %), 192.0.2.21 (25 %)" in _row(text, "mx1")[-1]
     assert "\x1b" not in text
@@ -113,7 +113,7 @@ def test_a_failing_node_says_in_which_phase() -> None:
     }
     text = _text(nodes=[_node(state="down", in_rotation=False, last=last)], hosts=[])
     assert [cell.strip() for cell in _row(text, "server1")][3:5] == ["down", "out"]
-    assert "timeout in banner (10001 ms, 0s ago)" in text
+    assert "sent no greeting in time (10001 ms, 0s ago)" in text
 
 
 def test_a_node_that_was_never_probed() -> None:

@@ -36,19 +36,17 @@ def test_each_address_of_a_host_shows_its_probes_and_its_override() -> None:
     assert second["override"] is None
     lines = [line for line in found["text"] if "server" in line]
     assert lines[0].endswith(
-        "; set 5m ago, for another 2h, health checks say up for 1m, the last one 2s ago: ok 250"
-        " mx ready, passed: tcp banner ehlo"
+        "; set 5m ago, for another 2h; passing its checks for 1m; ok: 250 mx ready (2s ago);"
+        " passed the TCP connection, the greeting, EHLO"
     )
-    assert lines[1].endswith(
-        "; health checks say down for 1m, the last one 2s ago: timeout in banner"
-    )
+    assert lines[1].endswith("; failing its checks for 1m; sent no greeting in time (2s ago)")
 
 
 def test_an_override_without_an_end_and_a_target_that_was_not_probed() -> None:
     view = selected({("mx4.example.com", "address"): Override(Verdict.UP, UNIX_NOW)})
     found = explanation(view, "mx4.example.com.", "A")
     (line,) = [line for line in found["text"] if "203.0.113.10" in line and "mx4" in line][:1]
-    assert line.endswith("; set 0s ago, health checks say unknown for 1m")
+    assert line.endswith("; set 0s ago; not checked for 1m")
 
 
 def test_a_target_that_is_never_checked_says_so() -> None:

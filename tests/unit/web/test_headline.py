@@ -48,7 +48,7 @@ def order(reason: str = "") -> dict[str, Any]:
         (
             [node(1), node(2, "down", last=FULL), node(3)],
             "Mail flows: 2 of 3 nodes up",
-            [(WARNING, "filter2 is down since 15:50 UTC (10m): busy in banner 421 4.3.2 full")],
+            [(WARNING, "filter2 is down since 15:50 UTC (10m): greeted with 421 4.3.2 full")],
         ),
         (
             [node(1), node(2, "down", since=NOW - 2 * 86400), node(3, "down")],
@@ -66,7 +66,7 @@ def order(reason: str = "") -> dict[str, Any]:
         (
             [node(1), node(2, last=UNFIT, in_rotation=False)],
             "Mail flows: 1 of 2 nodes up",
-            [(WARNING, "filter2 is not in rotation: tls in tls fits no TLSA record of mx1")],
+            [(WARNING, "filter2 is not in rotation: TLS failed: fits no TLSA record of mx1")],
         ),
         (
             [
@@ -90,7 +90,7 @@ def order(reason: str = "") -> dict[str, Any]:
             [node(1, "down", last=SILENT)],
             "Cannot tell whether mail flows: no node answers the checks from this server",
             [
-                (CRITICAL, "filter1 is down since 15:50 UTC (10m): timeout while connecting"),
+                (CRITICAL, "filter1 is down since 15:50 UTC (10m): connection timed out"),
                 (
                     CRITICAL,
                     "test port 25 of a node from another machine: if that works,"
@@ -104,8 +104,8 @@ def order(reason: str = "") -> dict[str, Any]:
             [
                 (
                     CRITICAL,
-                    "filter1, filter2, filter3 and 27 more are down since 15:50 UTC (10m): busy in"
-                    " banner 421 4.3.2 full",
+                    "filter1, filter2, filter3 and 27 more are down since 15:50 UTC (10m): greeted"
+                    " with 421 4.3.2 full",
                 )
             ],
         ),
@@ -148,8 +148,8 @@ def order(reason: str = "") -> dict[str, Any]:
             [
                 (
                     WARNING,
-                    "this server cannot check 1 of 2 addresses: local error while connecting:"
-                    " Network is unreachable",
+                    "this server cannot check 1 of 2 addresses: this server could not send the"
+                    " check: Network is unreachable",
                 )
             ],
         ),
@@ -159,8 +159,8 @@ def order(reason: str = "") -> dict[str, Any]:
             [
                 (
                     CRITICAL,
-                    "this server cannot check 2 of 2 addresses: local error while connecting:"
-                    " Network is unreachable",
+                    "this server cannot check 2 of 2 addresses: this server could not send the"
+                    " check: Network is unreachable",
                 )
             ],
         ),
@@ -170,7 +170,7 @@ def order(reason: str = "") -> dict[str, Any]:
             [
                 (
                     CRITICAL,
-                    "Every node refuses our greeting (rejected in ehlo 501 bad name): set"
+                    "Every node refuses our greeting (EHLO rejected: 501 bad name): set"
                     " health.helo to a full host name that resolves to this machine",
                 )
             ],

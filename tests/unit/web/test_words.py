@@ -1,17 +1,21 @@
 """Tests the display texts for ages, health check results and the state of secondaries."""
 
-from typing import Any
+from itertools import product
 
 import pytest
 
+from rrdns.model.targets import Caution, Reason
+from rrdns.smtp.steps import PHASES
 from rrdns.web.words import (
     age_text,
+    checks_text,
     last_notify,
     last_transfer,
     left_text,
     result_text,
     standing,
     votes_text,
+    warning_text,
 )
 
 
@@ -30,13 +34,78 @@ def test_durations(seconds: float, age: str, left: str) -> None:
     assert (age_text(seconds), left_text(seconds)) == (age, left)
 
 
-def test_the_result_of_a_probe() -> None:
-    last: dict[str, Any] = {"result": "ok", "phase": None, "code": None, "text": None}
-    assert result_text(last) == "ok"
-    last = {"result": "busy", "phase": "ehlo", "code": 421, "text": "later"}
-    assert result_text(last) == "busy in ehlo 421 later"
-    refused = {"result": "unreachable", "phase": "connect", "code": None, "text": "refused"}
-    assert result_text(refused) == "unreachable (connection failed): refused"
+def result(reason, phase=None, code=None, text=None, check="fast"):
+    return {"check": check, "result": reason, "phase": phase, "code": code, "text": text}
+
+
+@pytest.mark.parametrize(
+    ("last", "sentence"),
+    [
+        (result("ok"), "ok"),
+        (result("ok", None, 250, "mx ready"), "ok: 250 mx ready"),
+        (result("unreachable", "connect"), "connection refused, or no route"),
+        (result("unreachable", "ehlo"), "no reply to EHLO, and closed the connection"),
+        (result("timeout", "connect"), "connection timed out"),
+        (result("timeout", "banner"), "sent no greeting in time"),
+        (result("timeout", "tls"), "TLS handshake timed out"),
+        (result("stalls", "message"), "no reply to the test message in time"),
+        (result("busy", "banner", 421, "4.3.2 full"), "greeted with 421 4.3.2 full"),
+        (result("rejected", "ehlo", 501, "bad name"), "EHLO rejected: 501 bad name"),
+        (result("refuses_mail", "mail", 451, "4.7.1 No"), "MAIL FROM deferred: 451 4.7.1 No"),
+        (result("refuses_mail", "rcpt", 550, ""), "RCPT TO rejected: 550"),
+        (result("refuses_mail", "data"), "no reply to DATA, and closed the connection"),
+        (result("refuses_mail", "message", 451, "No"), "test message deferred: 451 No"),
+        (result("refuses_mail", "message", 554, "No"), "harmless test message rejected: 554 No"),
+        (result("protocol", "banner"), "sent no greeting, and closed the connection"),
+        (result("protocol", "banner", None, "SSH-2.0"), "sent an invalid greeting: SSH-2.0"),
+        (result("protocol", "mail", 354, "go on"), "invalid reply to MAIL FROM: 354 go on"),
+        (result("tls", "starttls", 250, "mx"), "STARTTLS is not offered"),
+        (result("tls", "starttls", 454, "no key"), "STARTTLS deferred: 454 no key"),
+        (result("tls", "tls", None, "expired"), "TLS failed: expired"),
+        (result("local", "connect", None, "No buffer space"),
+         "this server could not send the check: No buffer space"),
+        (result("greylisted", "rcpt", 450, "Wait"), "the checks are greylisted: 450 Wait"),
+        (result("unfiltered", "message", 250, "accepted test spam"), "accepted test spam"),
+        (result("agent_drain", text="kernel update"), "drained by its agent: kernel update"),
+        (result("inconclusive", "mail", 550, "No", "transaction"),
+         "the transaction check cannot tell: MAIL FROM rejected: 550 No"),
+        (result("inconclusive", "mail", check="transaction"),
+         "the transaction check cannot tell: no reply to MAIL FROM"),
+        (result("inconclusive", text="Connection refused", check="agent"),
+         "the agent check cannot tell: Connection refused"),
+    ],
+)  # fmt: skip
+def test_a_result_is_a_plain_sentence(last, sentence):
+    assert result_text(last) == sentence
+
+
+def test_no_result_or_warning_shows_its_code():
+    for reason, phase, code in product(Reason, {"connect", *PHASES.values()}, (None, 250, 451)):
+        sentence = result_text(result(str(reason), phase, code, "text"))
+        assert "_" not in sentence
+        assert "None" not in sentence
+        assert f" in {phase}" not in sentence
+    for caution in Caution:
+        assert "_" not in warning_text({"check": "agent", "warning": caution, "text": "text"})
+
+
+def test_the_checks_of_an_address():
+    greylisted = result("greylisted", "rcpt", 450, "Wait", "transaction")
+    node = {
+        "checks": {"transaction": {"last": greylisted}, "agent": {"last": result("inconclusive")}},
+        "pending": ["agent"],
+        "tested": ["tcp", "banner", "ehlo"],
+        "warnings": [
+            {"check": "transaction", "warning": "greylisted", "text": "greylisted in rcpt 450"},
+            {"check": "agent", "warning": "agent_unreachable", "text": "port 2599: refused"},
+        ],
+    }
+    assert checks_text(node).split("; ") == [
+        "waiting to pass the agent check",
+        "warning: the checks are greylisted: 450 Wait",
+        "warning: the agent cannot be reached: port 2599: refused",
+        "passed EHLO",
+    ]
 
 
 def test_how_servers_vote() -> None:

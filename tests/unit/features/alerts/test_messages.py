@@ -36,7 +36,7 @@ def test_a_message_has_the_format_of_alertmanager() -> None:
         "description": "The fast health check from ns1 fails. The address is out of DNS unless its"
         " host is failing open. `rrdns probe server2` shows the SMTP dialogue.",
         "runbook": "docs/troubleshooting.md#a-node-is-down",
-        "reason": "timeout in banner",
+        "reason": "sent no greeting in time",
         "mail": "2 of 3 nodes up, tested up to EHLO; whether they accept mail is not tested",
     }
     assert message == {
@@ -69,7 +69,7 @@ def test_a_mail_says_when_which_why_and_whether_mail_flows() -> None:
     flow = "2 of 3 nodes up, tested up to EHLO; whether they accept mail is not tested"
     assert subject == f"ns1: server2/primary (192.0.2.21) takes no mail. {flow}"
     assert text.startswith(f"{flow}.\n\nserver2/primary (192.0.2.21) takes no mail\n")
-    assert "  since 2025-11-24 15:59:00 UTC\n  why: timeout in banner\n" in text
+    assert "  since 2025-11-24 15:59:00 UTC\n  why: sent no greeting in time\n" in text
     over = conditions.message(view, [], "1", [replace(one, away_seconds=30), one])
     subject, text = mail(over)
     assert subject.startswith(
@@ -236,7 +236,7 @@ def test_a_total_outage_lists_every_node_once() -> None:
     subject, text = mail(message)
     assert subject.endswith(": Mail does not flow: all 3 nodes are down")
     assert [line for line in text.splitlines() if "192.0.2." in line] == [
-        f"server{n} (192.0.2.{n}0, 192.0.2.{n}1): timeout in banner" for n in (1, 2, 3)
+        f"server{n} (192.0.2.{n}0, 192.0.2.{n}1): sent no greeting in time" for n in (1, 2, 3)
     ]
     assert "\nFailing open: mx1.example.com, mx2.example.com\n" in text
     assert text.count("Runbook: ") == 2

@@ -43,7 +43,7 @@ STATUS: dict[str, Any] = {
         (
             "RrdnsNodeDown",
             {"node": "a", "role": "primary", "address": "192.0.2.1"},
-            "timeout in banner",
+            "sent no greeting in time",
         ),
         ("RrdnsNodeDown", {"node": "b", "role": "primary", "address": "192.0.2.2"}, ""),
         ("RrdnsSourceFailing", {"source": "panel"}, "no route"),
@@ -85,7 +85,7 @@ def test_a_check_that_passed_explains_only_an_end() -> None:
         Reasons({**STATUS, "nodes": nodes}, over=over).of("RrdnsNodeDown", labels)
         for over in (False, True)
     ]
-    assert found == ["", "ok in banner 250"]
+    assert found == ["", "ok: 250"]
 
 
 def test_an_agents_drain_explains_an_end() -> None:
