@@ -12,7 +12,6 @@ from rrdns.model.targets import Override
 from rrdns.selection.overrides import Place, idle
 from rrdns.web.check_results import check_entries
 from rrdns.web.view import (
-    AlertStatus,
     TargetUse,
     View,
     exceptions,
@@ -57,8 +56,6 @@ def summary(view: View) -> dict[str, Any]:
         **cluster_module.document(view.cluster),
     }
     found["state_files"] = [each._asdict() for each in view.state_files]
-    if view.told is not None:
-        found["alerts"] = _alert_status(view.told)
     if view.sources:
         found["sources"] = [_source(view, name, state) for name, state in view.sources.items()]
     if concerns := [concern for feature in view.features for concern in feature.concerns]:
@@ -66,34 +63,6 @@ def summary(view: View) -> dict[str, Any]:
             {"level": level.name.lower(), "text": text} for level, text in concerns
         ]
     return {**found, **view.feature_keys}
-
-
-def _alert_status(alert_status: AlertStatus) -> dict[str, Any]:
-    # Import the alert rules late: a server without notification channels does not need them.
-    from rrdns.features.alerts.rules import RULES
-    from rrdns.features.alerts.templates import written
-
-    summaries = {rule.name: rule.summary for rule in RULES}
-    return {
-        "active": [
-            {
-                "alertname": each.key[0],
-                "labels": dict(sorted(each.key[1])),
-                "summary": written(summaries.get(each.key[0], ""), each.key[1], each.value),
-                "since": each.began,
-            }
-            for each in alert_status.alerts
-        ],
-        "hooks": [
-            {
-                "hook": each.name,
-                "waiting": each.waiting,
-                "trouble": each.trouble,
-                "since": None if each.trouble is None else each.failing_since,
-            }
-            for each in alert_status.hooks
-        ],
-    }
 
 
 def _source(view: View, name: str, state: SourceState) -> dict[str, Any]:

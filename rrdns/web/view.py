@@ -24,7 +24,6 @@ from rrdns.selection.select import Overrides
 from rrdns.web.feature_status import FeatureStatus
 
 if TYPE_CHECKING:
-    from rrdns.features.alerts.lifecycle import Alert
     from rrdns.web import metric_family
 
 
@@ -144,27 +143,6 @@ def utc(unix_seconds: float) -> str:
     return time.strftime("%Y-%m-%d %H:%M:%S UTC", time.gmtime(unix_seconds))
 
 
-class HookState(NamedTuple):
-    """The state of a notification channel.
-
-    - `waiting`: the number of undelivered notifications.
-    - `trouble`: the delivery error, or None.
-    - `failing_since`: when the error began, in unix seconds.
-    """
-
-    name: str
-    waiting: int
-    trouble: str | None
-    failing_since: float
-
-
-class AlertStatus(NamedTuple):
-    """The alerts that were sent, and the state of the notification channels."""
-
-    alerts: tuple["Alert", ...]
-    hooks: tuple[HookState, ...]
-
-
 @dataclass(frozen=True)
 class View:
     """The server's state at one moment, built for each request: all that the endpoints show.
@@ -209,7 +187,6 @@ class View:
     name: str = ""
     leads_before: Mapping[tuple[str, str], int] = field(default_factory=dict)
     blind: bool = False
-    told: AlertStatus | None = None
     digest: Callable[[], str] = str
     state_files: tuple[StateFileProblem, ...] = ()
     features: tuple[FeatureStatus, ...] = ()

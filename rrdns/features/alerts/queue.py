@@ -14,7 +14,7 @@ import contextlib
 import logging
 import time
 from collections.abc import Callable, Iterable
-from typing import Any
+from typing import Any, NamedTuple
 
 from rrdns.features.alerts.channels import (
     DELIVERED_RECIPIENTS,
@@ -26,7 +26,6 @@ from rrdns.features.alerts.channels import (
     UnavailableError,
 )
 from rrdns.features.alerts.messages import mail, shortened
-from rrdns.web.view import HookState
 
 _log = logging.getLogger("rrdns.alerts")
 
@@ -41,6 +40,20 @@ MAX_ATTEMPTS = 100
 _SHOW_LOSS_SECONDS = 86_400.0
 
 Message = dict[str, Any]
+
+
+class HookState(NamedTuple):
+    """The state of a notification channel.
+
+    - `waiting`: the number of undelivered notifications.
+    - `trouble`: the delivery error, or None.
+    - `failing_since`: when the error began, in unix seconds.
+    """
+
+    name: str
+    waiting: int
+    trouble: str | None
+    failing_since: float
 
 
 class _Entry:

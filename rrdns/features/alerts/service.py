@@ -26,13 +26,16 @@ from rrdns.features.alerts.model import AlertSettings, Key
 from rrdns.features.alerts.queue import AlertQueue
 from rrdns.features.alerts.rules import TEST
 from rrdns.features.alerts.sharing import Sharing, sent_by_this_server
+from rrdns.features.alerts.status import AlertStatus, document
 from rrdns.features.alerts.store import AlertFile, SavedAlerts
+from rrdns.features.cluster import COMPONENT as CLUSTER
 from rrdns.model.settings import Config
 from rrdns.service.component import Component
 from rrdns.service.features import Context
 from rrdns.service.publisher import Publisher
 from rrdns.store.saver import Saver
-from rrdns.web.view import AlertStatus, View
+from rrdns.web.feature_status import FeatureStatus
+from rrdns.web.view import View
 
 _log = logging.getLogger("rrdns.alerts")
 
@@ -48,7 +51,7 @@ def create(context: Context) -> "Alerts":
     """Create the component that evaluates alerts and sends notifications."""
 
     def share(alerts: frozenset[str]) -> None:
-        if (cluster := context.features.get("cluster")) is not None:
+        if (cluster := context.features.get(CLUSTER)) is not None:
             cluster.publish_sent_alerts(alerts)
 
     return Alerts(
@@ -95,9 +98,10 @@ class Alerts(Component):
         stack.push_async_callback(self._stop)
         self.adopt(self._publisher.config)
 
-    def view_fields(self) -> Mapping[str, Any]:
+    def status(self) -> FeatureStatus:
         """Return the active alerts, and the state of each notification channel."""
-        return {"told": self.told}
+        state = self.state
+        return FeatureStatus({} if state is None else {"alerts": document(state)})
 
     def adopt(self, config: Config) -> None:
         """Switch to the notification channels of a new configuration."""
@@ -142,7 +146,7 @@ class Alerts(Component):
             self._note_change()
 
     @property
-    def told(self) -> AlertStatus | None:
+    def state(self) -> AlertStatus | None:
         """The alert state for the HTTP endpoints; None if no notification channel is configured."""
         if not self._queues:
             return None

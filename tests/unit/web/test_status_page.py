@@ -10,6 +10,9 @@ from support.stages.web import FakeBackend, tcp_client
 from support.worlds.assessments import Assessed, fresh
 from support.worlds.views import UNIX_NOW, cluster, host, make_view, member, state
 
+from rrdns.features.alerts.queue import HookState
+from rrdns.features.alerts.status import AlertStatus
+from rrdns.features.alerts.status import document as alerts_document
 from rrdns.health.history import Event, History, Kind, Place, Subject
 from rrdns.model.targets import (
     Check,
@@ -25,7 +28,7 @@ from rrdns.web import status
 from rrdns.web import status_page as page
 from rrdns.web.concerns import Concern, Level
 from rrdns.web.feature_status import FeatureStatus
-from rrdns.web.view import AlertStatus, HookState, View
+from rrdns.web.view import View
 
 VOID = {"meta", "link", "rect", "br", "wbr"}
 
@@ -151,8 +154,9 @@ def test_trouble_has_a_banner() -> None:
     assert "was refused : a:1:1: no (and 1 more)" in read(replace(view, reload=refused)).text
     assert "not ready yet" in read(replace(view, ready=False)).text
     assert "a loop sleeps" in read(replace(view, troubles=("a loop sleeps",))).text
-    told = AlertStatus((), (HookState("mail", 2, "no such program", UNIX_NOW),))
-    assert "Notification by mail failed : no such program" in read(replace(view, told=told)).text
+    state = AlertStatus((), (HookState("mail", 2, "no such program", UNIX_NOW),))
+    view = replace(view, features=(FeatureStatus({"alerts": alerts_document(state)}),))
+    assert "Notification by mail failed : no such program" in read(view).text
 
 
 def test_a_family_without_an_answer_says_so() -> None:

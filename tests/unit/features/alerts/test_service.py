@@ -109,8 +109,8 @@ async def test_an_alert_is_sent_when_it_fires_and_when_it_resolves(told: Told) -
     async with Stage(None) as stage:
         stage.view = cluster()
         await until(lambda: told.said == [("firing", NODE)])
-        assert stage.part.told is not None
-        assert {each.key[0] for each in stage.part.told.alerts} == set(NODE)
+        assert stage.part.state is not None
+        assert {each.key[0] for each in stage.part.state.alerts} == set(NODE)
         stage.view = make_view()
         await until(lambda: told.said == [("firing", NODE), ("resolved", NODE)])
 
@@ -120,8 +120,8 @@ async def test_a_new_name_neither_repeats_nor_resolves_an_alert(
     told: Told, tmp_path: Path, *, restarts: bool
 ) -> None:
     def instances() -> set[str]:
-        assert stage.part.told is not None
-        return {dict(each.key[1])["instance"] for each in stage.part.told.alerts}
+        assert stage.part.state is not None
+        return {dict(each.key[1])["instance"] for each in stage.part.state.alerts}
 
     async with AsyncExitStack() as stack:
         stage = await stack.enter_async_context(Stage(tmp_path))
@@ -182,13 +182,13 @@ async def test_only_the_sender_of_a_cluster_repeats_an_alert(told: Told) -> None
         await until(lambda: told.messages)
         later = stage.view.unix_now + 86_400
         stage.view = replace(cluster(), cluster=member("ns1", "ns2", "ns1"), unix_now=later)
-        await until(lambda: {each.sent_at for each in stage.part.told.alerts} == {later})
-        assert (len(told.messages), stage.part.told.hooks[0].waiting) == (1, 0)
+        await until(lambda: {each.sent_at for each in stage.part.state.alerts} == {later})
+        assert (len(told.messages), stage.part.state.hooks[0].waiting) == (1, 0)
 
 
 async def test_without_a_channel_nothing_runs() -> None:
     async with Stage(None, AlertSettings()) as stage:
-        assert stage.part.told is None
+        assert stage.part.state is None
         assert not [task for task in asyncio.all_tasks() if task.get_name().startswith("alerts")]
 
 
@@ -260,9 +260,9 @@ async def test_a_message_that_some_have_is_not_sent_again(told: Told, tmp_path: 
     told.trouble, told.kind = "typo: unknown user", PartialDeliveryError
     async with Stage(tmp_path) as stage:
         stage.view = cluster()
-        await until(lambda: stage.part.told is not None and stage.part.told.hooks[0].trouble)
-        assert stage.part.told is not None
-        assert stage.part.told.hooks[0].waiting == 0
+        await until(lambda: stage.part.state is not None and stage.part.state.hooks[0].trouble)
+        assert stage.part.state is not None
+        assert stage.part.state.hooks[0].waiting == 0
 
 
 async def test_a_hook_that_fails_is_tried_again_also_after_a_restart(
@@ -271,9 +271,9 @@ async def test_a_hook_that_fails_is_tried_again_also_after_a_restart(
     told.trouble = "no money"
     async with Stage(tmp_path) as stage:
         stage.view = cluster()
-        await until(lambda: stage.part.told is not None and stage.part.told.hooks[0].trouble)
-        assert stage.part.told is not None
-        (hook,) = stage.part.told.hooks
+        await until(lambda: stage.part.state is not None and stage.part.state.hooks[0].trouble)
+        assert stage.part.state is not None
+        (hook,) = stage.part.state.hooks
         assert (hook.name, hook.waiting, hook.trouble) == ("command", 1, "no money")
         await asyncio.sleep(0.1)
     assert caplog.text.count("event=alert_not_told") == 1
@@ -282,8 +282,8 @@ async def test_a_hook_that_fails_is_tried_again_also_after_a_restart(
     async with Stage(tmp_path) as stage:
         stage.view = cluster()
         await until(lambda: told.said == [("firing", NODE)])
-        assert stage.part.told is not None
-        assert stage.part.told.hooks[0].trouble is None
+        assert stage.part.state is not None
+        assert stage.part.state.hooks[0].trouble is None
 
 
 async def test_a_test_message_says_that_nothing_is_wrong(told: Told) -> None:
@@ -301,7 +301,7 @@ async def test_a_hook_that_hangs_delays_no_stop(told: Told) -> None:
     told.hangs = True
     async with Stage(None) as stage:
         stage.view = cluster()
-        await until(lambda: stage.part.told is not None and stage.part.told.hooks[0].waiting)
+        await until(lambda: stage.part.state is not None and stage.part.state.hooks[0].waiting)
         async with asyncio.timeout(5):
             await stage.stack.aclose()
 
@@ -317,7 +317,7 @@ async def test_a_reload_changes_the_channels(told: Told) -> None:
         await asyncio.sleep(0.1)
         assert told.said == [("firing", NODE)]
         stage.part.adopt(stage.config)
-        assert stage.part.told is None
+        assert stage.part.state is None
 
 
 async def test_a_bug_ends_nothing(
@@ -355,7 +355,7 @@ async def test_in_a_cluster_one_server_sends(told: Told, monkeypatch: pytest.Mon
     monkeypatch.setattr(alertsharing, "_OTHER_SECONDS", 0.1)
     async with Stage(None) as stage:
         stage.view = replace(cluster(), cluster=member("ns1", "ns2", "ns1"))
-        await until(lambda: stage.part.told is not None and stage.part.told.alerts)
+        await until(lambda: stage.part.state is not None and stage.part.state.alerts)
         # ns2 was responsible for sending the alert. When it leaves, ns1 must not send the alert
         # again.
         stage.view = replace(cluster(), cluster=member("ns1", "ns1"))
@@ -376,7 +376,7 @@ async def test_an_alert_that_a_peer_sent_is_not_sent_again(told: Told) -> None:
         stage.view = replace(
             cluster(), name="other", cluster=member("ns2", "ns1", "ns2")._replace(told=names[-1])
         )
-        await until(lambda: stage.part.told is not None and stage.part.told.alerts)
+        await until(lambda: stage.part.state is not None and stage.part.state.alerts)
         stage.view = replace(cluster(), name="other", cluster=member("ns2", "ns2"))
         await asyncio.sleep(0.2)
     assert told.said == [("firing", NODE)]
