@@ -124,11 +124,11 @@ def resolve(checked: ValidatedConfig, inputs: Inputs) -> ResolveResult:
     mta_sts = features.read_mta_sts(report, root, profiles, zones)
     taken = _taken(report, zones)
     domains = DomainSet(report, taken, _expected_domains(root, inputs))
-    made_profiles = {made.path[1]: Profile(made.path[1], made.contents) for made in profiles}
-    profile_names = list(made_profiles)
+    profiles_by_name = {built.path[1]: Profile(built.path[1], built.contents) for built in profiles}
+    profile_names = list(profiles_by_name)
     for index, entry in enumerate(root.domains):
         file = None if entry.file is None else inputs.files[entry.file]
-        domains.add(index, entry, made_profiles.get(entry.profile), profile_names, file)
+        domains.add(index, entry, profiles_by_name.get(entry.profile), profile_names, file)
     read = domains.finish()
     listed = read.lists.get(CONFIGURATION) or ()
     sources = features.read_domain_sources(report, root, directory)
@@ -140,13 +140,13 @@ def resolve(checked: ValidatedConfig, inputs: Inputs) -> ResolveResult:
         root,
         inputs.zone_files,
         intake,
-        made_profiles,
+        profiles_by_name,
         signed,
         taken,
         listed,
         inputs.earlier,
     )
-    own = {apex: made.contents for apex, made in zones.items()}
+    own = {apex: built.contents for apex, built in zones.items()}
     world = ServedNames(own, read.domains, whole.zones, listed)
     lint(report, world, list(zones.values()), profiles, nodes)
     server = _server(report, root, inputs)
@@ -165,7 +165,7 @@ def resolve(checked: ValidatedConfig, inputs: Inputs) -> ResolveResult:
         probe_defaults=targets.base,
         nodes=named,
         zones=ZoneMap({**zoned, **whole.zones.own}, whole.zones.packed),
-        profiles=made_profiles,
+        profiles=profiles_by_name,
         domains=read.domains,
         audit=audit_settings(root.audit, directory),
         monitor_delegation=monitor_settings(root.monitor_delegation),
@@ -223,7 +223,7 @@ def _zones(
 
 
 def _hosts(zones: Mapping[Name, BuiltContents]) -> list[Host]:
-    return [host for made in zones.values() for host in made.contents.hosts.values()]
+    return [host for zone in zones.values() for host in zone.contents.hosts.values()]
 
 
 def _zone_file(
@@ -251,13 +251,13 @@ def _profiles(
     for entry in root.domains:
         if entry.file is not None:
             mtimes.setdefault(entry.profile, []).append(inputs.files[entry.file].mtime)
-    made = []
+    profiles = []
     for key, model in root.profiles.items():
         if not is_word(key):
             message = f"{shown(key)} is not a valid name: use letters, digits, '.', '_' and '-'"
             report.error(report.at_key("profiles", key), message)
-        made.append(maker.profile(key, model, _serial(inputs.mtime, *mtimes.get(key, ()))))
-    return made
+        profiles.append(maker.profile(key, model, _serial(inputs.mtime, *mtimes.get(key, ()))))
+    return profiles
 
 
 def _expected_domains(root: RootModel, inputs: Inputs) -> int:
@@ -273,7 +273,7 @@ def _serial(*mtimes: float) -> int:
 
 def _taken(report: Report, zones: Mapping[Name, BuiltContents]) -> dict[Name, str]:
     """Map each name that cannot be a filtered domain to the reason why."""
-    contents = {apex: made.contents for apex, made in zones.items()}
+    contents = {apex: zone.contents for apex, zone in zones.items()}
     for name, why in hiding_names(contents).items():
         if name in zones:
             place = report.at_key(*zones[name].path)

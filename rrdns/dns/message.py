@@ -1,7 +1,7 @@
 """Encodes replies; only this module imports dnslib.
 
-dnslib encodes the records. The header, the question and the OPT are written here, because dnslib
-would set RA and add a question. Compression also follows rules of its own, see `_Buffer`.
+dnslib encodes the RDATA of NS, CNAME, PTR and MX. The header, the question and the OPT are written
+here, because dnslib would set RA and add a question. Compression has its own rules: see `_Buffer`.
 """
 
 import struct
@@ -94,12 +94,12 @@ class _Buffer(dnslib.DNSBuffer):  # type: ignore[misc]
             self._label(label)
         self.encode_owner(owner)
 
-    def _encode(self, labels: tuple[bytes, ...], known: dict[tuple[bytes, ...], int]) -> None:
+    def _encode(self, labels: tuple[bytes, ...], offsets: dict[tuple[bytes, ...], int]) -> None:
         key = tuple(map(bytes.lower, labels))
         for label in labels:
             # The question comes first: the target of an owner name's pointer must not depend on
             # the names in a profile's RDATA.
-            pointer = known.get(key) or self.names.get(key)
+            pointer = offsets.get(key) or self.names.get(key)
             if pointer:
                 self.pointers.append(self.offset)
                 self.pack("!H", 0xC000 | pointer)

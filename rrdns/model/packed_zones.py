@@ -91,19 +91,19 @@ def packed_set(rrset: RRset) -> bytes:
 
 
 def _packed_whole(whole: HostedZoneInfo) -> bytes:
-    found = packed_origin(whole.profile, whole.file)
+    trailer = packed_origin(whole.profile, whole.file)
     for (owner, _), rrset in whole.covered.items():
-        found += bytes([len(owner)]) + owner + packed_set(rrset)
-    return found
+        trailer += bytes([len(owner)]) + owner + packed_set(rrset)
+    return trailer
 
 
 def packed_origin(*texts: str) -> bytes:
     """Serialize a profile name, and optionally a file name, as a zone's trailer begins."""
-    found = b""
+    origin = b""
     for text in texts:
         encoded = text.encode("utf-8", "surrogateescape")
-        found += _SHORT.pack(len(encoded)) + encoded
-    return found
+        origin += _SHORT.pack(len(encoded)) + encoded
+    return origin
 
 
 def with_serial(data: bytes, serial: int) -> bytes:
@@ -138,10 +138,10 @@ class PackedSets(IndexedRRsets):
 
     def __getitem__(self, owner: Prefix) -> Mapping[int, RRset]:
         at = find(self.data, owner)
-        found = {} if at is None else _sets_at(self.data, at)
-        if not found:
+        rrsets = {} if at is None else _sets_at(self.data, at)
+        if not rrsets:
             raise KeyError(owner)
-        return found
+        return rrsets
 
     def __iter__(self) -> Iterator[Prefix]:
         return (owner for owner, _ in self.items())
@@ -295,12 +295,12 @@ def _sets_at(data: bytes, at: int) -> dict[int, RRset]:
     """Return the sets of the name at an offset, without the SOA."""
     at += data[at] + 2
     count = _SHORT.unpack_from(data, at)[0]
-    found, at = {}, at + 2
+    rrsets, at = {}, at + 2
     for _ in range(count):
         rrset, at = _set_at(data, at)
         if rrset.rrtype != SOA:
-            found[rrset.rrtype] = rrset
-    return found
+            rrsets[rrset.rrtype] = rrset
+    return rrsets
 
 
 def _set_at(data: bytes, at: int) -> tuple[RRset, int]:

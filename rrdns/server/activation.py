@@ -84,7 +84,7 @@ def match_sockets(
             if endpoint.default and udp is tcp:
                 continue
             missing = " and ".join(
-                kind for kind, found in zip(("udp", "tcp"), pair, strict=True) if found is None
+                kind for kind, match in zip(("udp", "tcp"), pair, strict=True) if match is None
             )
             raise StartError(f"systemd passed no {missing} socket for {endpoint}: {_ADVICE}")
         family = Family.IPV6 if ":" in endpoint.address else Family.IPV4

@@ -122,7 +122,7 @@ class NativeTcpServer(TcpServer):
         """Reset `wake`, so that it is no longer readable."""
         os.eventfd_read(self.wake)
         if shortage := self._core.take_shortage():
-            # Report the failed accept() as asyncio would, so that `Spare` frees descriptors.
+            # Report the failed accept() as asyncio would, so that `SpareDescriptors` frees some.
             loop = asyncio.get_running_loop()
             error = OSError(shortage, os.strerror(shortage))
             loop.call_exception_handler({"message": "no connection accepted", "exception": error})
@@ -130,10 +130,10 @@ class NativeTcpServer(TcpServer):
 
     def answer_miss(self) -> bool:
         """Answer the oldest query that had no precompiled reply; return whether there was one."""
-        found = self._core.miss()
-        if found is None:
+        miss = self._core.miss()
+        if miss is None:
             return False
-        packet, client, slot = found
+        packet, client, slot = miss
         try:
             reply = self.misses.answer(packet, slot, client, self.executor.cookie_time)
             rest, answer_later = self.misses.take_rest(), self.misses.take_later()

@@ -27,10 +27,10 @@ def with_kept_zones(loaded: LoadResult) -> LoadResult:
     accepted = None if state is None else AcceptedFile(Path(state)).load(path, shown)
     if accepted is None or not accepted.files:
         return loaded
-    known = LoadCache(earlier=replace(loaded.known.earlier, apexes={}, zones={}))
+    cache = LoadCache(earlier=replace(loaded.cache.earlier, apexes={}, zones={}))
     try:
         reader = _SavedZoneReader(accepted, shown)
-        before = load(path, tolerant=True, recall=kept_list, reader=reader, known=known)
+        before = load(path, tolerant=True, recall=kept_list, reader=reader, cache=cache)
     except RrdnsError:
         # Loading with the saved zone copies should not fail, because the same configuration has
         # just loaded. If it does, continue without the copies.
@@ -47,10 +47,10 @@ class SavedFileReader(Reader):
 
     def read(self, path: str) -> tuple[Stamp | None, SourceFile]:
         """Return a file's saved copy with the real file's metadata, so that edits are noticed."""
-        found = self._accepted.files.get(str(Path(path).absolute()))
-        if found is None:
+        copy = self._accepted.files.get(str(Path(path).absolute()))
+        if copy is None:
             return None, SourceFile(path, failure="there is no saved copy of this file")
-        data, mtime = found
+        data, mtime = copy
         return stamp(path), SourceFile(path, in_utf_8(data), mtime)
 
     def find(self, pattern: str) -> list[str]:

@@ -82,8 +82,8 @@ def lost_since_accepted(path: str, loaded: LoadResult) -> tuple[LoadResult | Non
 def last_accepted(config: Config) -> Config | None:
     """Return the configuration that was active before this start, or None if none was saved."""
     state = config.server.state_directory
-    found = None if state is None else _recall(config.path, [Path(state)])
-    return None if found is None else found.config
+    recalled = None if state is None else _recall(config.path, [Path(state)])
+    return None if recalled is None else recalled.config
 
 
 def _recall(path: str, directories: Iterable[Path]) -> LoadResult | None:
@@ -100,7 +100,7 @@ def _recall(path: str, directories: Iterable[Path]) -> LoadResult | None:
                 continue
             # Drop the parse cache. It holds the content of the saved copies under the metadata of
             # the real files, so a reload would not read the real files.
-            loaded = replace(loaded, known=LoadCache())
+            loaded = replace(loaded, cache=LoadCache())
             user = _writer(accepted.owner)
             if user is not None:
                 server = replace(loaded.config.server, user=user or loaded.config.server.user)
@@ -134,5 +134,5 @@ def _state_directories(path: Path) -> Iterator[Path]:
         yield path.parent / next(filter(None, named.groups()), "").strip()
     else:
         # systemd lists the unit's state directories in this variable, separated by colons.
-        made = os.environ.get("STATE_DIRECTORY", DEFAULT_STATE_DIRECTORY)
-        yield from map(Path, made.split(":"))
+        from_systemd = os.environ.get("STATE_DIRECTORY", DEFAULT_STATE_DIRECTORY)
+        yield from map(Path, from_systemd.split(":"))

@@ -82,23 +82,23 @@ class Domains:
 
         Safe in any thread. With 100,000 whole zones the first call takes seconds.
         """
-        config, lists, known = self._publisher.config, self._domain_lists.lists, self._all
-        if known is not None and known[0]() is config and known[1] is lists:
-            return known[2]
-        found = self._with_whole_zones(config, lists)
-        self._all = ref(config), lists, found
-        return found
+        config, lists, cached = self._publisher.config, self._domain_lists.lists, self._all
+        if cached is not None and cached[0]() is config and cached[1] is lists:
+            return cached[2]
+        result = self._with_whole_zones(config, lists)
+        self._all = ref(config), lists, result
+        return result
 
     def _with_whole_zones(self, config: Config, lists: Lists) -> tuple[DomainMap, Lists]:
         domains, whole = DomainMap.of(config.domains), dict(config.whole_zones())
         if not whole:
             return domains, lists
         feeds = {} if self.primaries is None else self.primaries.feeds(config)
-        found: dict[str, dict[Name, Profile]] = {}
+        by_source: dict[str, dict[Name, Profile]] = {}
         for name, profile in whole.items():
             source = feeds[name].name if name in feeds else ZONE_FILES
-            found.setdefault(source, {})[name] = profile
-        more = {source: NO_DOMAINS.changed(zones, ()) for source, zones in found.items()}
+            by_source.setdefault(source, {})[name] = profile
+        more = {source: NO_DOMAINS.changed(zones, ()) for source, zones in by_source.items()}
         return domains.changed(whole, ()), {**lists, **more}
 
     def zone(self, name: Name) -> HostedZoneState | None:
@@ -110,12 +110,12 @@ class Domains:
             state = self.primaries.zone_state(config, name)
         if state is None:
             return None
-        known = self._reloads.known
-        warning_texts = tuple(f"{each}" for each in known.earlier.warnings.get(state.origin, ()))
+        cache = self._reloads.cache
+        warning_texts = tuple(f"{each}" for each in cache.earlier.warnings.get(state.origin, ()))
         state = replace(state, remarks=(*warning_texts[:_MAX_REPORTED], *state.remarks))
         if error_text := self._reloads.broken_zones.get(state.origin):
             return replace(state, state="broken", trouble=error_text)
-        file = known.files.get(state.origin)
+        file = cache.files.get(state.origin)
         return state if file is None else replace(state, good_at=file.written_at)
 
     async def accept(self, source: str) -> None:
@@ -128,8 +128,10 @@ class Domains:
         if self.primaries is not None and await self.primaries.accept(source):
             return
         if source not in self._domain_lists.held_files:
-            known = ", ".join(self._domain_lists.lists)
-            raise NoListError(f"no domain list from {source} is held back; the sources are {known}")
+            sources = ", ".join(self._domain_lists.lists)
+            raise NoListError(
+                f"no domain list from {source} is held back; the sources are {sources}"
+            )
         done = await self._reloads.reload(accept=[source])
         if done.refused:
             raise NoListError("\n".join(done.errors))
@@ -182,14 +184,14 @@ class Domains:
     async def _carry_out(self, requests: Sequence[_Request]) -> None:
         try:
             self._check_item()
-            found, changed = await asyncio.to_thread(self._keep, requests)
+            results, changed = await asyncio.to_thread(self._keep, requests)
             if changed is not self._domain_lists.lists[API]:
                 await self._domain_lists.enter({**self._domain_lists.lists, API: changed})
         except Exception as error:
             for request in requests:
                 request.done.set_exception(error)
         else:
-            for request, change in zip(requests, found, strict=True):
+            for request, change in zip(requests, results, strict=True):
                 request.done.set_result(change)
 
     def _keep(self, requests: Sequence[_Request]) -> tuple[list[ListChange], DomainMap]:
@@ -197,23 +199,23 @@ class Domains:
         config, lists = self._publisher.config, self._domain_lists.lists
         taken = taken_by(config.zones)
         ahead: dict[Name, Profile | None] = {}
-        found = []
+        results = []
         for request in requests:
             profile = None if request.profile is None else config.profiles.get(request.profile)
             if profile is None and request.profile is not None:
                 raise ConflictingChangeError(
                     f"a reload has just removed the profile {request.profile}"
                 )
-            found.append(read_change(request.names, profile, API, lists, taken, ahead))
+            results.append(read_change(request.names, profile, API, lists, taken, ahead))
             if profile is None and self._domain_lists.left_out:
                 # Also remove listed domains that a configured zone hides, or they would reappear
                 # when that zone is removed.
                 ahead |= dict.fromkeys(parse_texts(request.names).names)
-            ahead.update(found[-1].changed)
+            ahead.update(results[-1].changed)
         put = {name: profile for name, profile in ahead.items() if profile is not None}
         changes = Changes(put, [name for name in ahead if name not in put])
         if not ahead:
-            return found, lists[API]
+            return results, lists[API]
         changed = lists[API].changed(*changes)
         try:
             kept = self._domain_lists.kept_lists.keep_changes(API, changes, changed, config)
@@ -223,8 +225,8 @@ class Domains:
             text = f"nothing was changed: cannot save the list: {error.strerror or error}"
             raise NotSavedError(text) from None
         if not kept:
-            found = [replace(each, warnings=[*each.warnings, _NOT_KEPT]) for each in found]
-        return found, changed
+            results = [replace(each, warnings=[*each.warnings, _NOT_KEPT]) for each in results]
+        return results, changed
 
 
 def _state_of_zone_file(config: Config, name: Name) -> HostedZoneState | None:

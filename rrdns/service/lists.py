@@ -175,7 +175,7 @@ class DomainLists(Component):
 
     def states(self) -> dict[str, SourceState]:
         """Return the state of each source's list, by its name."""
-        found = {}
+        states = {}
         for name, domains in self.lists.items():
             following = self._following.get(name)
             state = SourceState() if following is None else following.state
@@ -184,8 +184,8 @@ class DomainLists(Component):
             if name == API and self.left_out:
                 why = "the domain is also configured as a zone, or its profile was removed"
                 state = replace(state, odd=self.left_out, first_odd=why)
-            found[name] = replace(state, domains=len(domains))
-        return found
+            states[name] = replace(state, domains=len(domains))
+        return states
 
     # --- activating a configuration and its domain files ----------------------------------------
 
@@ -199,25 +199,27 @@ class DomainLists(Component):
             lists = await in_background(self._rebased_files, loaded)
             others = config.sources.others
             former = await self._former_lists(others)
-            found = await asyncio.gather(
+            usable = await asyncio.gather(
                 *(self._list_for(source, config, former.get(source.name)) for source in others)
             )
-            lists |= {source.name: each.domains for source, each in zip(others, found, strict=True)}
+            lists |= {
+                source.name: each.domains for source, each in zip(others, usable, strict=True)
+            }
 
             def make(before: Config) -> Config:
                 domains = fitted(DomainMap.of(before.domains), config.profiles, ())
-                made = replace(config, domains=followed(domains, self.lists, lists))
+                merged = replace(config, domains=followed(domains, self.lists, lists))
                 for complete in self.completions:
-                    made = complete(made)
-                if not accept and (problems := lost(before, made)):
+                    merged = complete(merged)
+                if not accept and (problems := lost(before, merged)):
                     raise ConfigError(problems)
-                return made
+                return merged
 
             profiles = self._publisher.config.profiles.keys()
             await self._publisher.revise(make)
             self.lists = lists
             self.left_out = 0
-            for source, each in zip(others, found, strict=True):
+            for source, each in zip(others, usable, strict=True):
                 if source.name == API:
                     self._note_left_out(each)
                 if each.late is not None:
@@ -253,23 +255,23 @@ class DomainLists(Component):
     async def _list_for(self, source: Source, config: Config, former: str | None) -> _UsableList:
         """Return a source's existing list, stored under the name `former`; fetch it if missing."""
         taken = _taken(config)
-        known = text = None
+        active = text = None
         is_late = former != source.name
         if former is not None:
-            known = self.lists.get(former)
+            active = self.lists.get(former)
             # Read the saved file if the list is not in memory. Also read it for the API's list if
             # some domains were unusable before, because only the file still has them. Other sources
             # get such domains back from the fetch after a reload.
-            if known is None or (source.name == API and self.left_out):
+            if active is None or (source.name == API and self.left_out):
                 text = await self.kept_lists.text(former, config)
         if text is not None:
             return await self._from_text(source, config, text, is_late=is_late)
-        if known is not None:
-            found = await in_background(fitted, known, config.profiles, taken)
-            left_out = len(known) - len(found)
+        if active is not None:
+            usable = await in_background(fitted, active, config.profiles, taken)
+            left_out = len(active) - len(usable)
             if left_out and source.name == API:
-                text = await in_background(b"".join, whole_text(known, source.digest))
-            return _UsableList(found, left_out, known if is_late else None, text)
+                text = await in_background(b"".join, whole_text(active, source.digest))
+            return _UsableList(usable, left_out, active if is_late else None, text)
         if not self.first.may_take.is_set():
             return _UsableList(NO_DOMAINS)
         from rrdns.features.domain_sources.fetcher import fetcher_for

@@ -57,7 +57,7 @@ class Reloads(Component):
     - `state` is the outcome of the last load.
     - `files` has the stamps of the active configuration's files.
     - `counts` has the active configuration's numbers of zones and domains.
-    - `known` caches parse results, except zones, for the next reload.
+    - `cache` holds parse results, except zones, for the next reload.
     - `zone_files` and `broken_zones` have the status of the zone files.
     - `notify_systemd` sends a notification to systemd.
     - `load_features` is awaited with each loaded configuration before it becomes active.
@@ -84,13 +84,13 @@ class Reloads(Component):
         self.files: Mapping[str, Stamp | None] = loaded.files
         self.counts = Counts.of(loaded.config)
         self.zone_files, self.broken_zones = loaded.zone_files, loaded.broken_zones
-        self.known = without_zones(loaded.known)
+        self.cache = without_zones(loaded.cache)
         self._publisher = publisher
         self._domain_lists = domain_lists
         self._notify_systemd = notify_systemd
         self.key_problems: Callable[[], Iterable[str]] = tuple
         self._load_features = load_features
-        self._kept_zones = loaded.known.kept
+        self._kept_zones = loaded.cache.kept
         self._in_progress = asyncio.Lock()
         self._tasks = Tasks()
         self._watched: asyncio.Task[bool] | None = None
@@ -161,8 +161,8 @@ class Reloads(Component):
 
     async def _load(self, accept: Container[str]) -> LoadResult:
         path, recall = self._publisher.config.path, self._recall(accept)
-        known = self._known_with_zones()
-        loaded = await in_background(partial(load, path, tolerant=True, recall=recall, known=known))
+        cache = self._cache_with_zones()
+        loaded = await in_background(partial(load, path, tolerant=True, recall=recall, cache=cache))
         if loaded.unsigned:
             raise ConfigError(loaded.problems)
         await self._load_features(loaded.config)
@@ -172,7 +172,7 @@ class Reloads(Component):
             before = self._publisher.config
             config = with_last_good(loaded.config, before, loaded.broken_zones)
             loaded = replace(loaded, config=config)
-            if loaded.known.earlier.terms != known.earlier.terms:
+            if loaded.cache.earlier.terms != cache.earlier.terms:
                 # The profiles have changed, but zones whose file is broken still have the old
                 # profiles' records. Rebuild those zones from the saved copies of their files.
                 loaded = await in_background(partial(with_kept_zones, loaded))
@@ -180,14 +180,14 @@ class Reloads(Component):
         self.files = loaded.files
         self.counts = Counts.of(loaded.config)
         self.zone_files, self.broken_zones = loaded.zone_files, loaded.broken_zones
-        self.known = without_zones(loaded.known)
+        self.cache = without_zones(loaded.cache)
         log_problems(loaded.problems)
         return loaded
 
-    def _known_with_zones(self) -> LoadCache:
+    def _cache_with_zones(self) -> LoadCache:
         # Give the loader the active zones, so that unchanged ones are reused with their serials.
-        earlier = replace(self.known.earlier, zones=self._publisher.config.zones)
-        return replace(self.known, earlier=earlier)
+        earlier = replace(self.cache.earlier, zones=self._publisher.config.zones)
+        return replace(self.cache, earlier=earlier)
 
     async def _log_changes(self, before: Config, answered: Snapshot) -> list[str]:
         """Log how the active configuration differs from `before`, and return the lines.
@@ -221,30 +221,30 @@ class Reloads(Component):
         """Reload only the changed zone files; return False if a full reload is needed."""
         async with self._in_progress:
             before, answered = self._publisher.config, self._publisher.table.snapshot
-            found = await in_background(self._changed_zones, changed)
-            if found is None:
+            update = await in_background(self._changed_zones, changed)
+            if update is None:
                 return False
 
             def make(config: Config) -> Config:
                 from rrdns.features.whole_zones.replacing import with_packed
 
-                return replace(with_packed(config, found.zones), sha256=found.sha256)
+                return replace(with_packed(config, update.zones), sha256=update.sha256)
 
             await self._publisher.revise(make)
-            self.files = {**self.files, **found.stamps}
-            self.known = without_zones(found.known)
+            self.files = {**self.files, **update.stamps}
+            self.cache = without_zones(update.cache)
             self.state = _taken_over((), time.time(), 0.0)
             await self._log_changes(before, answered)
             return True
 
     def _changed_zones(self, changed: Sequence[str]) -> "ChangedZones | None":
         """Read the changed zone files; return None if a full reload is needed."""
-        if not self.state.last_successful or (changed and not self.known.files):
+        if not self.state.last_successful or (changed and not self.cache.files):
             return None
         from rrdns.features.whole_zones.files import read_changed
 
         with closing(Reader()) as reader:
-            return read_changed(changed, self._known_with_zones(), reader)
+            return read_changed(changed, self._cache_with_zones(), reader)
 
     def _refuse(self, errors: str) -> ReloadResult:
         self.state = replace(self.state, last_successful=False, last_error=errors, in_part=False)
@@ -279,9 +279,9 @@ def _lost_mta_sts_names(old: Config, new: Config) -> list[str]:
     return list(lost_names(old, new))
 
 
-def without_zones(known: LoadCache) -> LoadCache:
+def without_zones(cache: LoadCache) -> LoadCache:
     """Return the parse cache without its zones; a reload uses the active zones instead."""
-    return replace(known, earlier=replace(known.earlier, zones={}), kept={})
+    return replace(cache, earlier=replace(cache.earlier, zones={}), kept={})
 
 
 def log_problems(problems: Iterable[Problem]) -> None:

@@ -119,7 +119,7 @@ class SavedLists:
         files = self._files
         if files is None or not loaded.config.sources.keep:
             return
-        texts, known = loaded.texts, {*loaded.lists, *lists, API}
+        texts, sources = loaded.texts, {*loaded.lists, *lists, API}
 
         def keep() -> None:
             for name, text in texts.items():
@@ -127,7 +127,7 @@ class SavedLists:
                     files.replace(name, [text])
             # Delete the saved lists of removed sources. The API's list is never deleted, because it
             # exists nowhere else.
-            files.forget_others(known)
+            files.forget_others(sources)
 
         for name in texts:
             files.guard(name).rewrite = partial(self._late.add, name)

@@ -330,11 +330,11 @@ class Service:
 
     def troubles(self) -> tuple[str, ...]:
         """Return the server's own faults, which make `/healthz` fail; down nodes are not listed."""
-        found = [error_text for each in self._components() for error_text in each.troubles()]
-        found += [
+        lines = [error_text for each in self._components() for error_text in each.troubles()]
+        lines += [
             f"{name} still uses an older configuration: see the log" for name in self._unadopted
         ]
-        return (*found, *self.publisher.troubles())
+        return (*lines, *self.publisher.troubles())
 
     @property
     def ready(self) -> bool:

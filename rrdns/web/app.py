@@ -123,9 +123,9 @@ class _Pages:
     async def page(self, _: Request) -> Reply:
         async def make() -> Reply:
             view = await self._view()
-            found_nodes = await _in_turns(nodes(view), _TURN)
-            found_hosts = await _in_turns(hosts(view), _TURN)
-            parts = page.render(view, summary(view), found_nodes, found_hosts)
+            node_entries = await _in_turns(nodes(view), _TURN)
+            host_entries = await _in_turns(hosts(view), _TURN)
+            parts = page.render(view, summary(view), node_entries, host_entries)
             return _page("".join(await _in_turns(parts, _TURN)), page.POLICY)
 
         return await self._kept.get("page", make)
@@ -169,10 +169,10 @@ class _Pages:
     async def status(self, _: Request) -> Reply:
         async def make() -> Reply:
             view = await self._view()
-            found = summary(view)
-            found["nodes"] = await _in_turns(nodes(view), _TURN)
-            found["hosts"] = await _in_turns(hosts(view), _TURN)
-            return json_reply(found)
+            document = summary(view)
+            document["nodes"] = await _in_turns(nodes(view), _TURN)
+            document["hosts"] = await _in_turns(hosts(view), _TURN)
+            return json_reply(document)
 
         return await self._kept.get("status", make)
 
@@ -189,8 +189,8 @@ class _Pages:
 
         async def make() -> Reply:
             # Build the explanation in a thread, because a host can have thousands of addresses.
-            found = await asyncio.to_thread(explanation, self._backend.view(), name, rrtype)
-            return json_reply(found)
+            document = await asyncio.to_thread(explanation, self._backend.view(), name, rrtype)
+            return json_reply(document)
 
         try:
             return await self._kept.get(("explain", name, rrtype), make)
@@ -200,12 +200,12 @@ class _Pages:
 
 async def _in_turns(items: Iterable[Item], turn: int = 1) -> list[Item]:
     """Collect all items in a list, and yield to the event loop after every `turn` items."""
-    found: list[Item] = []
+    collected: list[Item] = []
     for item in items:
-        found.append(item)
-        if len(found) % turn == 0:
+        collected.append(item)
+        if len(collected) % turn == 0:
             await asyncio.sleep(0)
-    return found
+    return collected
 
 
 def _page(body: str, policy: str) -> Reply:

@@ -109,12 +109,12 @@ class _Endpoints:
 
     async def compare(self, request: Request) -> Reply:
         try:
-            found = await self._backend.compare(
+            peers = await self._backend.compare(
                 others.read_servers(request.query.get("server", []))
             )
         except ValueError as error:
             return error_reply(400, error)
-        answer: dict[str, object] = {"other_servers": [others.document(each) for each in found]}
+        answer: dict[str, object] = {"other_servers": [others.document(each) for each in peers]}
         # Include this server's own faults: they may explain why its answers differ from its peers'.
         if troubles := self._backend.troubles():
             answer["troubles"] = list(troubles)
@@ -144,9 +144,9 @@ class _Endpoints:
 def _may_lose(body: bytes) -> bool:
     """Return the flag `accept` of a reload request, which confirms the removal of many domains."""
     try:
-        found = json.loads(body or b"{}")
+        options = json.loads(body or b"{}")
     except (ValueError, RecursionError):
         raise ValueError("the body is not JSON") from None
-    if not isinstance(found, dict) or not isinstance(found.get("accept", False), bool):
+    if not isinstance(options, dict) or not isinstance(options.get("accept", False), bool):
         raise ValueError('the body must be empty or {"accept": true}')
-    return bool(found.get("accept", False))
+    return bool(options.get("accept", False))

@@ -72,8 +72,8 @@ def _node_healthy(scrape: Scrape) -> TargetSampler:
     view = scrape.view
 
     def samples(use: TargetUse) -> Samples:
-        if found := use.override(view):
-            return (("", found[1].state is Verdict.UP),)
+        if forced := use.override(view):
+            return (("", forced[1].state is Verdict.UP),)
         return (("", view.assessment(use.target).counts_as_healthy),)
 
     return samples
@@ -82,8 +82,8 @@ def _node_healthy(scrape: Scrape) -> TargetSampler:
 @PerTarget
 def _node_override(scrape: Scrape) -> TargetSampler:
     def samples(use: TargetUse) -> Samples:
-        found = use.override(scrape.view)
-        return ((str(found[1].state), 1),) if found else ()
+        forced = use.override(scrape.view)
+        return ((str(forced[1].state), 1),) if forced else ()
 
     return samples
 

@@ -38,10 +38,10 @@ class _FileSocket(socket.socket):
 
 def _identity(path: Path) -> tuple[int, int] | None:
     try:
-        found = path.lstat()
+        status = path.lstat()
     except OSError:
         return None
-    return found.st_dev, found.st_ino
+    return status.st_dev, status.st_ino
 
 
 def bind_tcp(endpoint: Endpoint) -> socket.socket:

@@ -38,7 +38,7 @@ def summary(view: View) -> dict[str, Any]:
     if view.reload.last_error is not None:
         config["in_part"] = view.reload.in_part
         config["stale"] = view.reload.stale
-    found = {
+    document = {
         "name": view.name,
         "version": __version__,
         "generation": view.generation,
@@ -55,14 +55,14 @@ def summary(view: View) -> dict[str, Any]:
         "signed_zones": [],
         **cluster_module.document(view.cluster),
     }
-    found["state_files"] = [each._asdict() for each in view.state_files]
+    document["state_files"] = [each._asdict() for each in view.state_files]
     if view.sources:
-        found["sources"] = [_source(view, name, state) for name, state in view.sources.items()]
+        document["sources"] = [_source(view, name, state) for name, state in view.sources.items()]
     if concerns := [concern for feature in view.features for concern in feature.concerns]:
-        found["concerns"] = [
+        document["concerns"] = [
             {"level": level.name.lower(), "text": text} for level, text in concerns
         ]
-    return {**found, **view.feature_keys}
+    return {**document, **view.feature_keys}
 
 
 def _source(view: View, name: str, state: SourceState) -> dict[str, Any]:
@@ -118,7 +118,7 @@ def node_entry(view: View, use: TargetUse) -> dict[str, Any]:
     """Return the status entry of a node's address: its state, health checks and override."""
     state, assessment = view.state(use.target), view.assessment(use.target)
     verdict, since = assessment.verdict, view.unix(state.since)
-    found = use.override(view)
+    forced = use.override(view)
     probed = {"state": str(state.verdict), "since": since}
     together: dict[str, Any] = {}
     if view.cluster is not None:
@@ -129,10 +129,10 @@ def node_entry(view: View, use: TargetUse) -> dict[str, Any]:
         "role": use.role,
         "address": use.target.address,
         "port": use.target.settings.port,
-        "state": str(verdict if found is None else found[1].state),
+        "state": str(verdict if forced is None else forced[1].state),
         "probed": probed,
-        "override": None if found is None else override_entry(*found),
-        "since": since if found is None else found[1].since,
+        "override": None if forced is None else override_entry(*forced),
+        "since": since if forced is None else forced[1].since,
         "certificate_invalid_for": sorted(assessment.invalid_for),
         **check_entries(view, use.target),
         **together,

@@ -238,14 +238,14 @@ class TargetUse(NamedTuple):
 
 def uses(config: Config) -> tuple[TargetUse, ...]:
     """Return each (node, role, address, port) that a host uses, once, in the order of the hosts."""
-    found: dict[tuple[str, str, str, int], TargetUse] = {}
+    by_place: dict[tuple[str, str, str, int], TargetUse] = {}
     for host in config.hosts():
         for member in host.members:
             target = member.target
             place = (member.node, member.role, target.address, target.settings.port)
-            if place not in found:
-                found[place] = TargetUse(member.node, member.role, target)
-    return tuple(found.values())
+            if place not in by_place:
+                by_place[place] = TargetUse(member.node, member.role, target)
+    return tuple(by_place.values())
 
 
 def selections(view: View) -> Iterator[tuple[Host, Selection]]:
@@ -298,12 +298,12 @@ def is_flapping(view: View, target: Target) -> bool:
 
 def in_rotation(view: View) -> frozenset[TargetUse]:
     """Return the node addresses that are in rotation for at least one MX host."""
-    found: set[TargetUse] = set()
+    rotating: set[TargetUse] = set()
     for host, selection in selections(view):
         answered = {member.target.address for member in selection.selected}
-        found.update(
+        rotating.update(
             TargetUse(member.node, member.role, member.target)
             for member in host.considered(selection.family)
             if member.target.address in answered
         )
-    return frozenset(found)
+    return frozenset(rotating)

@@ -62,14 +62,14 @@ def read_rdata(rrtype: int, text: str, origin: Name) -> bytes:
     from rrdns.zonefile.any_rdata import read_any
 
     try:
-        found = read_any(rrtype, text, origin)
+        rdata = read_any(rrtype, text, origin)
     except Exception:
         if rrtype in _ADDRESSES:
             raise ValueError(f"this is not an {_ADDRESSES[rrtype]} address") from None
         raise
-    if len(found) > _MAX_BYTES:
+    if len(rdata) > _MAX_BYTES:
         raise ValueError(_TOO_LONG)
-    return found
+    return rdata
 
 
 def rdata_text(rrtype: int, rdata: bytes) -> str:

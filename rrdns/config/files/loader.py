@@ -47,7 +47,7 @@ class LoadResult:
     reload is refused.
 
     `broken_zones` maps each faulty zone file to its first error, and `zone_files` holds the state
-    of each pattern. `known` caches the parsed zone files for the next load. `stale` is set if this
+    of each pattern. `cache` holds the parsed zone files for the next load. `stale` is set if this
     is the last accepted configuration, and says why the files on disk were refused.
     """
 
@@ -61,7 +61,7 @@ class LoadResult:
     unsigned: tuple[Problem, ...] = ()
     broken_zones: Mapping[str, str] = field(default_factory=dict)
     stale: str | None = None
-    known: LoadCache = field(default_factory=LoadCache)
+    cache: LoadCache = field(default_factory=LoadCache)
     zone_files: Mapping[str, SourceState] = field(default_factory=dict)
 
 
@@ -71,7 +71,7 @@ def load(
     tolerant: bool = False,
     recall: Recall | None = None,
     reader: Reader | None = None,
-    known: LoadCache | None = None,
+    cache: LoadCache | None = None,
     kept: RecallZones | None = None,
 ) -> LoadResult:
     """Read, validate and resolve a configuration.
@@ -79,14 +79,14 @@ def load(
     With `tolerant`, as in a server, a bad line in a domain file is skipped and reported; otherwise
     the configuration is refused. With `recall`, a domain file that is unreadable, is empty or lost
     many domains is replaced by its last good list. `reader` supplies files that do not come from
-    the disk. With `known` from an earlier load, unchanged zone files are not read again; at a
+    the disk. With `cache` from an earlier load, unchanged zone files are not read again; at a
     start, `kept` fetches that value from the state directory.
 
     Messages show paths as they were written. Raises ConfigError with all problems, or
     UnreadableError if the configuration file itself is unreadable or not UTF-8.
     """
     with closing(reader or Reader()) as files:
-        return _load(os.fspath(path), files, tolerant, recall, known, kept)
+        return _load(os.fspath(path), files, tolerant, recall, cache, kept)
 
 
 def _load(
@@ -94,7 +94,7 @@ def _load(
     reader: Reader,
     tolerant: bool,
     recall: Recall | None,
-    known: LoadCache | None,
+    cache: LoadCache | None,
     kept: RecallZones | None,
 ) -> LoadResult:
     stamps: dict[str, Stamp | None] = {}
@@ -108,16 +108,16 @@ def _load(
         file = directory / name
         stamps[str(file.absolute())], files[name] = reader.read(str(file))
     server, domains = checked.root.server, checked.root.domains
-    if known is None and kept is not None and any(entry.zone_files for entry in domains):
+    if cache is None and kept is not None and any(entry.zone_files for entry in domains):
         state = server.state_directory
-        known = None if state is None else kept(directory.absolute() / state)
-    zone_files = _zone_files(checked, reader, directory, known or LoadCache())
+        cache = None if state is None else kept(directory.absolute() / state)
+    zone_files = _zone_files(checked, reader, directory, cache or LoadCache())
     lists = {entry.file for entry in checked.root.domains if entry.file is not None}
     last: dict[str, LastList] = {}
     if recall is not None:
         state = checked.root.server.state_directory if checked.root.sources.keep else None
         state = None if state is None else str(directory.absolute() / state)
-        last = {name: found for name in lists if (found := recall(state, name)) is not None}
+        last = {name: last_list for name in lists if (last_list := recall(state, name)) is not None}
     resolved, held, held_problems = _resolve_with_last_lists(
         last, checked, source, files, zone_files
     )
@@ -135,7 +135,7 @@ def _load(
         {name: files[name].data for name in lists - held.keys()},
         resolved.unsigned,
         resolved.broken_zones,
-        known=zone_files.known(resolved),
+        cache=zone_files.cache(resolved),
         zone_files=resolved.zone_files,
     )
 
@@ -143,11 +143,11 @@ def _load(
 class _NoZoneFiles:
     """Stands in for `ZoneFiles` if the configuration has no `zone_files`."""
 
-    def __init__(self, known: LoadCache) -> None:
+    def __init__(self, cache: LoadCache) -> None:
         self.stamps: dict[str, Stamp | None] = {}
-        self.earlier = known.earlier
-        self.sha256_with = known.sha256_with
-        self._kept = known.kept
+        self.earlier = cache.earlier
+        self.sha256_with = cache.sha256_with
+        self._kept = cache.kept
 
     def find(self, _pattern: str) -> tuple[()]:
         return ()
@@ -155,7 +155,7 @@ class _NoZoneFiles:
     def digest(self) -> bytes:
         return b""
 
-    def known(self, resolved: ResolveResult) -> LoadCache:
+    def cache(self, resolved: ResolveResult) -> LoadCache:
         return LoadCache({}, resolved.earlier, self._kept, self.sha256_with)
 
 
@@ -163,13 +163,13 @@ _AnyZoneFiles: TypeAlias = "ZoneFiles | _NoZoneFiles"
 
 
 def _zone_files(
-    checked: ValidatedConfig, reader: Reader, directory: Path, known: LoadCache
+    checked: ValidatedConfig, reader: Reader, directory: Path, cache: LoadCache
 ) -> _AnyZoneFiles:
     if all(entry.zone_files is None for entry in checked.root.domains):
-        return _NoZoneFiles(known)
+        return _NoZoneFiles(cache)
     from rrdns.features.whole_zones.files import ZoneFiles
 
-    return ZoneFiles(reader, directory, known)
+    return ZoneFiles(reader, directory, cache)
 
 
 def _resolve_with_last_lists(
@@ -186,9 +186,9 @@ def _resolve_with_last_lists(
     # An unreadable domain file is replaced by its last good list only at startup, where those lists
     # are given as bytes. A reload with an unreadable file is refused instead.
     held = {
-        name: HeldBackList(f"it cannot be read ({files[name].failure})", known)
-        for name, known in last.items()
-        if files[name].failure is not None and isinstance(known, bytes)
+        name: HeldBackList(f"it cannot be read ({files[name].failure})", last_list)
+        for name, last_list in last.items()
+        if files[name].failure is not None and isinstance(last_list, bytes)
     }
     resolved = _resolve(checked, source, _stand_in(files, held), zone_files)
     bad: list[Problem] = []

@@ -208,15 +208,15 @@ class DomainSet:
         """Warn if a name such as www.customer.test is listed but customer.test is not."""
         if b"www." not in each.data and b"WWW." not in each.data:
             return
-        found = [
+        suspects = [
             (piece, alone)
             for piece in each.read()
             if (alone := websites(piece.names, self._all.get))
         ]
-        if found:
-            piece, alone = found[0]
+        if suspects:
+            piece, alone = suspects[0]
             line = piece.lines[piece.names.index(alone[0])]
-            message = about_websites([name for _, alone in found for name in alone])
+            message = about_websites([name for _, alone in suspects for name in alone])
             self.report.warning(each.locate(line), message)
 
     def _add(self, each: _List, piece: DomainList) -> None:

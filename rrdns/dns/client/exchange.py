@@ -87,10 +87,10 @@ async def _over_udp(question: bytes, where: Endpoint, seconds: float) -> bytes |
 
 def _socket_address(where: Endpoint) -> tuple[socket.AddressFamily, tuple[Any, ...]]:
     """Return the family and socket address; getaddrinfo resolves scopes such as fe80::1%eth0."""
-    found = socket.getaddrinfo(
+    results = socket.getaddrinfo(
         where.address, where.port, type=socket.SOCK_DGRAM, flags=socket.AI_NUMERICHOST
     )
-    return found[0][0], found[0][4]
+    return results[0][0], results[0][4]
 
 
 async def _wait_readable(connection: socket.socket, until: float) -> bool:
@@ -131,7 +131,7 @@ def _replies_to(reply: bytes, question: bytes) -> bool:
     """Return whether a reply matches a query's ID and question; errors may omit the question."""
     if len(reply) < HEADER_BYTES or reply[:2] != question[:2] or not reply[2] & 0x80:
         return False
-    found = read_name(question, HEADER_BYTES)
-    asked = b"" if found is None else question[HEADER_BYTES : found[1] + 4]
+    parsed_name = read_name(question, HEADER_BYTES)
+    asked = b"" if parsed_name is None else question[HEADER_BYTES : parsed_name[1] + 4]
     repeated = reply[HEADER_BYTES : HEADER_BYTES + len(asked)]
     return reply[4:6] == b"\0\0" or repeated.lower() == asked.lower()

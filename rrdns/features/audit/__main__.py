@@ -1,7 +1,7 @@
 """Runs the audit in a separate process, so that it never delays the server's DNS responses.
 
-The server writes pickles to stdin: first the `Terms`, then pairs of `Expected` and a list of
-domains. The result for each domain is one line of JSON on stdout.
+The server writes pickles to stdin: first the `SurveySettings`, then pairs of `Expected` and a list
+of domains. The result for each domain is one line of JSON on stdout.
 """
 
 import asyncio

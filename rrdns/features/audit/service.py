@@ -186,12 +186,12 @@ class Audits(Component):
         wanted = {name: expected(config, profile) for name, profile in config.profiles.items()}
         default = next(iter(wanted.values()), None) or expected(config, None)
         listed = _listed(self._settings.domains_file, config.profiles)
-        found = chain(
+        subjects = chain(
             ((domain, wanted[profile.name]) for domain, profile in config.domains.items()),
             expected_of_zones(config, wanted),
             ((domain, wanted.get(name or "", default)) for domain, name in listed.items()),
         )
-        return _in_pieces(found)
+        return _in_pieces(subjects)
 
     def _exceptions(self) -> "Exceptions":
         from rrdns.features.audit.input_files import read_exceptions
@@ -223,9 +223,9 @@ def _in_pieces(
 def _listed(file: str | None, profiles: Collection[str]) -> Mapping[Name, str | None]:
     from rrdns.features.audit.input_files import read_domains
 
-    found, problems = read_domains(_file_bytes(file), file or "", profiles)
+    domains, problems = read_domains(_file_bytes(file), file or "", profiles)
     _log_problems(problems)
-    return found
+    return domains
 
 
 def _file_bytes(file: str | None) -> bytes:

@@ -239,8 +239,8 @@ def _event(event: Any) -> Event:
     return Event(_text(event.kv.key), None if deleted else _item(event.kv))
 
 
-def _item(found: Any) -> Item:
-    return Item(found.value, found.mod_revision, bool(found.lease))
+def _item(entry: Any) -> Item:
+    return Item(entry.value, entry.mod_revision, bool(entry.lease))
 
 
 def _wants_token(error: grpc.aio.AioRpcError) -> bool:

@@ -222,9 +222,9 @@ class Membership:
                     self._ballot.resend_all()
                     self._to_write.set()
 
-    def _note_namesake(self, found: Member | None) -> None:
+    def _note_namesake(self, namesake: Member | None) -> None:
         """Record that another server uses this name, and log it once per conflict."""
-        if found is None:
+        if namesake is None:
             return
         if not self.name_taken:
             _log.error(

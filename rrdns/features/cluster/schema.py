@@ -16,23 +16,23 @@ _ETCD_URL = re.compile(r"https?://(?:\[[0-9A-Fa-f:.]+\]|[A-Za-z0-9._-]+):([0-9]{
 
 def key_prefix(value: Tree) -> str:
     """Read the prefix of the keys in etcd, such as ``/rrdns``."""
-    found = scalars.text(value).rstrip("/")
-    if not _KEY_PREFIX.fullmatch(found):
+    prefix = scalars.text(value).rstrip("/")
+    if not _KEY_PREFIX.fullmatch(prefix):
         raise ValueError(
-            f"{scalars.shown(found)} is not a prefix such as /rrdns: use letters, digits, '.-_/'"
+            f"{scalars.shown(prefix)} is not a prefix such as /rrdns: use letters, digits, '.-_/'"
         )
-    return found
+    return prefix
 
 
 def etcd_url(value: Tree) -> str:
     """Read an endpoint of etcd, such as ``https://192.0.2.1:2379``."""
-    found = scalars.text(value)
-    match = _ETCD_URL.fullmatch(found)
+    url_text = scalars.text(value)
+    match = _ETCD_URL.fullmatch(url_text)
     if match is None or not 1 <= int(match[1]) <= 65535:
         raise ValueError(
-            f'{scalars.shown(found)} is not an endpoint such as "https://192.0.2.1:2379"'
+            f'{scalars.shown(url_text)} is not an endpoint such as "https://192.0.2.1:2379"'
         )
-    return found.rstrip("/")
+    return url_text.rstrip("/")
 
 
 class EtcdModel(Model):

@@ -57,11 +57,11 @@ def read_settings(
 def lint_signatures(
     report: Report,
     settings: DnssecSettings,
-    made: Iterable[BuiltContents],
+    built: Iterable[BuiltContents],
     signed: Collection[Name | str],
 ) -> None:
     """Warn if a secondary could go on serving signatures after they have expired."""
-    for each in made:
+    for each in built:
         holder = each.path[1] if each.apex is None else each.apex
         if holder in signed and each.contents.soa.expire_seconds > settings.refresh_seconds:
             message = (
@@ -84,10 +84,10 @@ def still_signed(
     server starts despite this error, it continues to sign the zone.
     """
     signed: set[Name | str] = {name for name, model in root.profiles.items() if model.dnssec}
-    signed |= {apex for apex, made in zones.items() if root.zones[made.path[1]].dnssec}
+    signed |= {apex for apex, zone in zones.items() if root.zones[zone.path[1]].dnssec}
     problems = []
     paths: dict[Name | str, tuple[str, str]] = {name: ("profiles", name) for name in root.profiles}
-    paths |= {apex: ("zones", made.path[1]) for apex, made in zones.items()}
+    paths |= {apex: ("zones", zone.path[1]) for apex, zone in zones.items()}
     for holder in signed_before:
         if holder in paths and holder not in signed:
             section, key = paths[holder]

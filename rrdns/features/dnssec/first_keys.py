@@ -63,28 +63,28 @@ def first_keys(
     now: int,
     *,
     is_start: bool,
-    known: Mapping[Holder, Keys] | None = None,
+    existing: Mapping[Holder, Keys] | None = None,
 ) -> tuple[dict[Holder, Keys], dict[Holder, KeyFileError]]:
     """Create first keys for zones and profiles; return the keys, and an error for each refusal.
 
-    `known` holds the existing keys. They are needed because profiles and their customers' hosted
+    `existing` holds the existing keys. They are needed because profiles and their customers' hosted
     zones start with a shared key. A profile gets its key only with its first domain, because until
     then there is no name to query the peers for.
     """
     keys: dict[Holder, Keys] = {}
-    found = ChainMap(keys, dict(known or {}))
-    shared = {holder: like_others(config, holder, found, now) for holder in holders}
+    all_keys = ChainMap(keys, dict(existing or {}))
+    shared = {holder: like_others(config, holder, all_keys, now) for holder in holders}
     queries, refusals = _plan_queries(config, directory, shared)
     more, silent = _query_peers(config, queries, shared, is_start=is_start)
     refusals |= more
     for holder, each in queries.items():
         profile = profile_of(config, holder)
-        if profile is not None and profile not in found:
+        if profile is not None and profile not in all_keys:
             text = f"profile:{profile} has no key yet, and its hosted zones need that key"
             refusals[holder] = refusals.get(profile) or ForeignKeyError(text)
         if holder in refusals or (each.apex is None and each.others):
             continue
-        name, like = holder_text(holder), like_others(config, holder, found, now)
+        name, like = holder_text(holder), like_others(config, holder, all_keys, now)
         timing = first_timing(contents_of(config, holder), now)
         try:
             keys[holder] = take(directory, holder, like) or (
@@ -170,8 +170,8 @@ def _query_peers(
 
 def _foreign_key_message(config: Config, holder: Holder, seen: Seen, ours: Keys) -> str | None:
     """Return a message naming a peer that signs with none of the keys in `ours`, or None."""
-    known = {key.dnskey for key in ours}
-    strange = {one: keys for one, keys in seen.items() if keys and known.isdisjoint(keys)}
+    dnskeys = {key.dnskey for key in ours}
+    strange = {one: keys for one, keys in seen.items() if keys and dnskeys.isdisjoint(keys)}
     return key_mismatch_message(config, holder, strange, ())
 
 
@@ -191,10 +191,10 @@ async def _query(
     async def query_parents(dns_client: DnsClient) -> None:
         for holder in queries:
             if isinstance(holder, bytes):
-                found = await query_parent_ds(dns_client, holder, 0)
-                if any(has_ds(holder, key, found) for key in shared[holder]):
+                ds = await query_parent_ds(dns_client, holder, 0)
+                if any(has_ds(holder, key, ds) for key in shared[holder]):
                     continue
-                for rdata in found.rdatas:
+                for rdata in ds.rdatas:
                     tag = int.from_bytes(rdata[:2], "big")
                     why = f"the parent of {holder_text(holder)} has the DS of the key {tag}"
                     where = _missing(config, holder, rdata[2], tag)
@@ -203,18 +203,18 @@ async def _query(
     poller = None
     if resolver is not None and not is_example(resolver.address):
         poller = asyncio.create_task(query_parents(DnsClient(resolver, _QUESTIONS_PER_SECOND)))
-    found = await query_peer_keys(queries.values(), seconds)
+    replies = await query_peer_keys(queries.values(), seconds)
     if poller is not None:
         with suppress(ResolverUnavailableError, TimeoutError):
             await asyncio.wait_for(poller, seconds)
-    return dict(zip(queries, found, strict=True)), parents
+    return dict(zip(queries, replies, strict=True)), parents
 
 
-def unreachable_warning(holder: Holder, found: PeerKeyQuery) -> str | None:
+def unreachable_warning(holder: Holder, query: PeerKeyQuery) -> str | None:
     """Return a warning naming the name servers whose addresses are unknown, or None."""
-    if not found.unknown:
+    if not query.unknown:
         return None
-    names = ", ".join(to_text(name).removesuffix(".") for name in found.unknown)
+    names = ", ".join(to_text(name).removesuffix(".") for name in query.unknown)
     return (
         f"cannot check the keys on {names}: no address is known. Add the addresses to"
         f" peers.servers, because all name servers of {holder_text(holder)} need the same key"
@@ -225,9 +225,9 @@ def key_mismatch_message(
     config: Config, holder: Holder, seen: Seen, keys: Iterable[Key]
 ) -> str | None:
     """Return a message about the first peer whose DNSKEYs differ from our `keys`, or None."""
-    known, now, name = list(keys), int(time.time()), holder_text(holder)
-    ours = {key.dnskey for key in known if key.is_published(now)}
-    ended = {key.dnskey for key in known} - ours
+    all_keys, now, name = list(keys), int(time.time()), holder_text(holder)
+    ours = {key.dnskey for key in all_keys if key.is_published(now)}
+    ended = {key.dnskey for key in all_keys} - ours
     for server, theirs in seen.items():
         if theirs is None or theirs == ours:
             continue
@@ -243,7 +243,7 @@ def key_mismatch_message(
             )
         if ours & theirs:
             return _partial_mismatch_message(
-                config, holder, server, known, theirs - ours, ours - theirs
+                config, holder, server, all_keys, theirs - ours, ours - theirs
             )
         # Prefer the KSK to any ZSK in the message, because the DS points to the KSK.
         rdata = max(theirs, key=lambda rdata: rdata[1] & 1)
@@ -262,7 +262,7 @@ def _partial_mismatch_message(
     config: Config,
     holder: Holder,
     server: Endpoint,
-    known: Iterable[Key],
+    keys: Iterable[Key],
     theirs: Set[bytes],
     ours: Set[bytes],
 ) -> str:
@@ -275,7 +275,7 @@ def _partial_mismatch_message(
         rdata = min(theirs)
         where = _missing(config, holder, rdata[3], tag_of(rdata))
         return f"{server.address} has the key {tag_of(rdata)} of {name}, {where}"
-    key = min((key for key in known if key.dnskey in ours), key=lambda key: key.tag)
+    key = min((key for key in keys if key.dnskey in ours), key=lambda key: key.tag)
     if key.timing.sync_delete is not None:
         return (
             f"at {server.address}, the key {key.tag} of {name} is retired: copy that server's key"

@@ -38,11 +38,11 @@ class DnssecSettings:
 class Series(Protocol):
     """Precomputes the signatures of the same RRsets for many domains; see `model.presignatures`.
 
-    `count` is the number of signatures for each domain, and `told` identifies the signed records.
+    `count` is the number of signatures for each domain, and `description` identifies the records.
     """
 
     count: int
-    told: str
+    description: str
 
     def sign(self, apex: Name) -> bytes:
         """Return a domain's RRSIG expiration and inception (8 bytes), then its signatures."""

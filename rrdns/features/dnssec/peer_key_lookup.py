@@ -61,8 +61,8 @@ def peer_key_query(
         apex, contents = holder, config.zones[holder].contents
     servers = contents.rrsets.get(b"", {}).get(NS)
     names = [name.lower() for name in (() if servers is None else servers.rdatas)]
-    known = {name: tuple(_addresses(config, name)) for name in names}
-    addresses = [address for name in names for address in known[name]]
+    by_name = {name: tuple(_addresses(config, name)) for name in names}
+    addresses = [address for name in names for address in by_name[name]]
     ours = [_is_ours(config, address) for address in addresses]
     first = ours.index(True) if True in ours else 0
     others = [each for each in config.other_servers if each not in config.server.listen]
@@ -72,7 +72,7 @@ def peer_key_query(
         if not is_ours and not is_example(address)
     ]
     place = sum(Endpoint(address, _PORT) in others for address in addresses[:first])
-    unknown = [] if config.other_servers else [name for name in names if not known[name]]
+    unknown = [] if config.other_servers else [name for name in names if not by_name[name]]
     if len(unknown) == 1 and True not in ours:
         # No known address is ours, so the one unknown name server must be this server.
         unknown.clear()
@@ -93,9 +93,9 @@ def _addresses(config: Config, name: Name) -> Iterator[str]:
 
 def _is_ours(config: Config, address: str) -> bool:
     """Return whether this server listens on an address, explicitly or by a wildcard bind."""
-    found = ipaddress.ip_address(address)
+    parsed = ipaddress.ip_address(address)
     listening = [ipaddress.ip_address(each.address) for each in config.server.listen]
-    if found in listening:
+    if parsed in listening:
         return True
     if not any(each.is_unspecified for each in listening):
         return False
@@ -110,10 +110,10 @@ async def query_peer_keys(queries: Iterable[PeerKeyQuery], seconds: float) -> li
     async def ask(each: PeerKeyQuery) -> Seen:
         if each.apex is None:
             return {}
-        found = await asyncio.gather(
+        results = await asyncio.gather(
             *(_query(each.apex, one, until, at_once) for one in each.others)
         )
-        return {server: keys for seen in found for server, keys in seen.items()}
+        return {server: keys for seen in results for server, keys in seen.items()}
 
     return await asyncio.gather(*map(ask, queries))
 
@@ -128,12 +128,12 @@ async def _query(apex: Name, server: Endpoint, until: float, at_once: asyncio.Se
         while (left := until - now()) > 0:
             begun, seconds = now(), min(left, _TRY_SECONDS)
             reply = await exchange(encoded(apex, DNSKEY, 0, dnssec_ok=True), server, seconds)
-            found = None if reply is None else read_reply(reply)
-            if found is not None and found.rcode in (NOERROR, REFUSED, NOTAUTH):
-                keys = frozenset(rdata for rdata, _ in records(found, DNSKEY, apex))
-                is_served = keys or records(found, SOA, apex, authority=True)
+            message = None if reply is None else read_reply(reply)
+            if message is not None and message.rcode in (NOERROR, REFUSED, NOTAUTH):
+                keys = frozenset(rdata for rdata, _ in records(message, DNSKEY, apex))
+                is_served = keys or records(message, SOA, apex, authority=True)
                 return {server: keys} if is_served else {}
-            if found is not None or now() - begun < seconds / 2:
+            if message is not None or now() - begun < seconds / 2:
                 # The server is unreachable or returned an error: a retry would not help.
                 break
     return {server: None}

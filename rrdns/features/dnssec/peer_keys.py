@@ -28,7 +28,7 @@ _ROUNDS = 40
 
 
 class PeerKeys(Component):
-    """Compares our keys with the peers'; `told` has a message for each zone that differs.
+    """Compares our keys with the peers'; `mismatches` has a message for each zone that differs.
 
     `postpone` is called for such a zone in every round, to delay its rollover.
     """
@@ -39,7 +39,7 @@ class PeerKeys(Component):
         signing: Signing,
         postpone: Callable[[Holder], Awaitable[None]],
     ) -> None:
-        self.told: dict[Holder, str] = {}
+        self.mismatches: dict[Holder, str] = {}
         self._postpone = postpone
         self._publisher = publisher
         self._signing = signing
@@ -96,15 +96,15 @@ class PeerKeys(Component):
                 or any((key.timing.created or 0) > since for key in keys[holder])
             ]
             try:
-                found = await self.query(queries)
+                latest = await self.query(queries)
                 # Report only mismatches seen twice in a row: a secondary lags by some seconds.
                 mismatches = {
-                    each: text for each, text in found.items() if before.get(each) == text
+                    each: text for each, text in latest.items() if before.get(each) == text
                 }
                 for holder, text in mismatches.items():
-                    if self.told.get(holder) != text:
+                    if self.mismatches.get(holder) != text:
                         _log.warning("event=other_key %s", text)
-                before, self.told = found, mismatches
+                before, self.mismatches = latest, mismatches
                 for holder in mismatches:
                     await self._postpone(holder)
             except Exception:

@@ -31,7 +31,7 @@ class Presigner:
     def __init__(self, profile: Profile, signed: Signed) -> None:
         self.signed = signed
         self._series = signed.signer.series(list(_rrsets(profile.contents, signed)))
-        digest = blake2b(self._series.told.encode(), digest_size=LAYOUT_BYTES).digest()
+        digest = blake2b(self._series.description.encode(), digest_size=LAYOUT_BYTES).digest()
         self.layout = digest if self._series.count <= MAX_SIGNATURES else None
 
     def presignature(self, apex: Name) -> bytes:
@@ -102,8 +102,8 @@ class Task:
         for profile, some in apexes.items():
             yield from zip(some, self.presigners[profile].presign_all(some, call), strict=True)
 
-    def presign_queried(self, name: Name, known: bytes | None) -> bytes | None:
-        """Return a queried domain's signatures: `known` if they fit its records, else new ones.
+    def presign_queried(self, name: Name, saved: bytes | None) -> bytes | None:
+        """Return a queried domain's signatures: `saved` if they fit its records, else new ones.
 
         New signatures are remembered for `take_queried`. Returns None if the domain does not use
         precomputed signatures.
@@ -111,8 +111,8 @@ class Task:
         presigner = self.presigner(name)
         if presigner is None or presigner.layout is None:
             return None
-        if known is not None and known.startswith(presigner.layout):
-            return known
+        if saved is not None and saved.startswith(presigner.layout):
+            return saved
         queried = presigner.signed.signer.asked
         presignature = queried.get(name)
         if presignature is None or not presigner.is_current(name, presignature):
@@ -127,14 +127,14 @@ class Task:
 
         The value is None if only a single answer was signed, or the presignature is outdated.
         """
-        found: dict[Name, bytes | None] = {}
+        taken: dict[Name, bytes | None] = {}
         for presigner in self.presigners.values():
             queried = presigner.signed.signer.asked
             # Iterate over a copy, because other threads add names meanwhile.
             for name in list(queried):
                 presignature = queried.pop(name)
-                found[name] = presignature if presigner.is_current(name, presignature) else None
-        return found
+                taken[name] = presignature if presigner.is_current(name, presignature) else None
+        return taken
 
     def useless(self, presignatures: Presignatures) -> list[Name]:
         """Return the names whose precomputed signatures are no longer needed."""

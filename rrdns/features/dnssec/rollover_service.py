@@ -91,12 +91,12 @@ class Rollovers(Component):
         Raises UnsafeError if this server does not sign the name.
         """
         holder, apex = self._find(name)
-        found = self._describe(holder)
+        entry = self._describe(holder)
         if apex is not None:
             now = int(time.time())
-            found["records"] = records(apex, self._signing.current.keys[holder], now)
+            entry["records"] = records(apex, self._signing.current.keys[holder], now)
         remark = self._signing.current.remarks.get(holder)
-        return found | {"troubles": [] if remark is None else [remark]}
+        return entry | {"troubles": [] if remark is None else [remark]}
 
     async def other_keys(self, name: str | None) -> list[str]:
         """Query the peers of one zone, or of all zones, and describe keys that differ from ours.
@@ -122,21 +122,21 @@ class Rollovers(Component):
                 else signer.expiration(holder)
             )
         parent = self.looking.parents.get(holder) if isinstance(holder, bytes) else None
-        found = describe(holder, signings.keys[holder], expires, parent, now)
+        entry = describe(holder, signings.keys[holder], expires, parent, now)
         if parent is None and holder in self.looking.unknown:
-            found["parent"]["why"] = self.looking.unknown[holder]
-        if holder in self._others.told:
-            found["next"] = {"text": self._others.told[holder], "at": None}
+            entry["parent"]["why"] = self.looking.unknown[holder]
+        if holder in self._others.mismatches:
+            entry["next"] = {"text": self._others.mismatches[holder], "at": None}
         counted = self.looking.counted(holder) if isinstance(holder, str) else None
         if counted:
-            found["parent"]["state"] = str(next(state for state in _WORST_FIRST if counted[state]))
-            found["parent"]["domains"] = {str(state): counted[state] for state in _WORST_FIRST}
-        found["trouble"] = self._others.told.get(holder)
-        if found["parent"]["state"] == ParentState.FOREIGN:
+            entry["parent"]["state"] = str(next(state for state in _WORST_FIRST if counted[state]))
+            entry["parent"]["domains"] = {str(state): counted[state] for state in _WORST_FIRST}
+        entry["trouble"] = self._others.mismatches.get(holder)
+        if entry["parent"]["state"] == ParentState.FOREIGN:
             whose = f"{counted[ParentState.FOREIGN]} domains of " if counted else ""
             text = "the parent has the DS of another key: see rrdns dnssec ds"
-            found["trouble"] = f"{whose}{found['zone']}: {text}"
-        return found
+            entry["trouble"] = f"{whose}{entry['zone']}: {text}"
+        return entry
 
     def _find(self, name: str) -> tuple[Holder, Name | None]:
         """Return the zone or profile that holds the keys for a name, and the apex for its DS."""

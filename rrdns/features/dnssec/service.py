@@ -199,8 +199,8 @@ class Signing(Component):
         return self._made_before + sum(signer.made for signer in self._signers())
 
     def _signers(self) -> set[Signer]:
-        found = (signed.signer for signed in self.current.signed.values())
-        return {signer for signer in found if isinstance(signer, Signer)}
+        signers = (signed.signer for signed in self.current.signed.values())
+        return {signer for signer in signers if isinstance(signer, Signer)}
 
     def troubles(self) -> Iterable[str]:
         """Describe the zones whose keys are missing or have warnings."""
@@ -215,20 +215,23 @@ class Signing(Component):
             return snapshot
         # A key problem may cause a reload to be refused, but never a change of the domain lists.
         is_reload = config.dnssec is not self._config.dnssec
-        made = self._make(config, index, tolerant=not is_reload)
-        self._prepared = config, made
-        return self._with(made, snapshot)
+        signings = self._make(config, index, tolerant=not is_reload)
+        self._prepared = config, signings
+        return self._with(signings, snapshot)
 
     def signed(self, snapshot: Snapshot) -> Snapshot:
         """Return a snapshot of the active configuration with its signatures; reads no file."""
         return self._with(self.current, snapshot)
 
-    def _with(self, found: Signings, snapshot: Snapshot) -> Snapshot:
-        if not (found.signed or found.withheld):
+    def _with(self, signings: Signings, snapshot: Snapshot) -> Snapshot:
+        if not (signings.signed or signings.withheld):
             return snapshot
-        presignatures = self._presignatures(found.signed)
+        presignatures = self._presignatures(signings.signed)
         return replace(
-            snapshot, signed=found.signed, withheld=found.withheld, presignatures=presignatures
+            snapshot,
+            signed=signings.signed,
+            withheld=signings.withheld,
+            presignatures=presignatures,
         )
 
     def _make(self, config: Config, index: Index, *, tolerant: bool) -> Signings:
@@ -243,21 +246,23 @@ class Signing(Component):
         former = cache(lambda: _last_accepted(config) if before is None else before)
         for holder in sorted(config.signed, key=_profiles_first):
             try:
-                found = self._find(config, directory, holder, now)
-                if found is None or (before is not None and holder not in before.signed):
-                    found = with_earlier_keys(config, former(), directory, holder, found, keys)
+                holder_keys = self._find(config, directory, holder, now)
+                if holder_keys is None or (before is not None and holder not in before.signed):
+                    holder_keys = with_earlier_keys(
+                        config, former(), directory, holder, holder_keys, keys
+                    )
             except KeyFileError as error:
                 self.failures += 1
                 if holder in self.current.keys and tolerant:
                     # The key files are unusable now, so keep signing with the keys read earlier.
                     directory.remarks[holder] = str(error)
-                    found = self.current.keys[holder]
+                    holder_keys = self.current.keys[holder]
                 else:
                     troubles[holder] = error
                     continue
-            if found:
-                keys[holder] = following(config, directory, holder, found, keys, now)
-            elif found is None or (before and holder not in before.signed):
+            if holder_keys:
+                keys[holder] = following(config, directory, holder, holder_keys, keys, now)
+            elif holder_keys is None or (before and holder not in before.signed):
                 # A zone that is signed again after a withdrawal also needs a first key.
                 without.append(holder)
             else:
@@ -272,10 +277,10 @@ class Signing(Component):
             # key.
             without = [holder for holder in without if profile_of(config, holder) in keys]
         if without:
-            made, refusals = first_keys(
-                config, directory, without, now, is_start=before is None, known=keys
+            new_keys, refusals = first_keys(
+                config, directory, without, now, is_start=before is None, existing=keys
             )
-            keys |= made
+            keys |= new_keys
             troubles |= refusals
         refused = [each for each in troubles.values() if not isinstance(each, ForeignKeyError)]
         if refused and not tolerant:
@@ -304,11 +309,16 @@ class Signing(Component):
         """Wrap `KeyDirectory.find`, which may hang if the key files are on a shared file system."""
         # At startup, a hosted zone's lost key is copied from its profile again.
         has_copy = profile_of(config, holder) is not None and holder not in self.current.keys
-        known = holder in self._signed_once and not has_copy
+        was_signed = holder in self._signed_once and not has_copy
         if not self._patience.hangs:
             with suppress(TimeoutError):
                 return self._patience.run(
-                    _READ_SECONDS, directory.find, holder, now, was_signed=known, may_be_made=True
+                    _READ_SECONDS,
+                    directory.find,
+                    holder,
+                    now,
+                    was_signed=was_signed,
+                    may_be_made=True,
                 )
         raise KeyFileError(
             f"{directory.path}: cannot be read: its disk or file server is not responding"

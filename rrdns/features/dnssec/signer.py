@@ -143,24 +143,24 @@ class Signer:
     def sign(self, apex: Name, owner: Name, rrset: RRset) -> tuple[bytes, ...]:
         """Return the RDATA of the RRSIG records of an RRset, one for each key that signs it."""
         rrset = canonical(rrset)
-        found = self._remembered.get((owner, rrset))
-        if found is None:
+        signatures = self._remembered.get((owner, rrset))
+        if signatures is None:
             times, depth = self.times(apex), len(labels(apex))
             drafts = [
                 _Draft.of(key, owner[: len(owner) - len(apex)], rrset, apex, len(apex))
                 for key in self.keys_for(rrset.rrtype)
             ]
-            found = tuple(
+            signatures = tuple(
                 draft.start(depth, times) + apex + draft.sign(apex, depth, times)
                 for draft in drafts
             )
-            self.made += len(found)
+            self.made += len(signatures)
             if len(self._remembered) >= _MAX_REMEMBERED:
                 self._remembered.clear()
-            self._remembered[owner, rrset] = found
+            self._remembered[owner, rrset] = signatures
             if len(self.asked) < MAX_QUERIED:
                 self.asked.setdefault(apex, None)
-        return found
+        return signatures
 
     def series(self, rrsets: Sequence[tuple[Prefix, RRset]]) -> "Series":
         """Return a `Series` that signs these RRsets for many domains."""
@@ -179,7 +179,7 @@ class Series:
     def __init__(self, signer: Signer, rrsets: Sequence[tuple[Prefix, RRset]]) -> None:
         tags = [[key.tag for key in signer.keys_for(rrset.rrtype)] for _, rrset in rrsets]
         self.count = sum(map(len, tags))
-        self.told = repr((rrsets, tags))
+        self.description = repr((rrsets, tags))
         self._signer = signer
         self._rrsets = rrsets
         # Cached by the length of the apex, because RDATA lengths depend on it.

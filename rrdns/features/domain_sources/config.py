@@ -113,6 +113,6 @@ def former_lists(before: Mapping[str, str], sources: Sequence[Source]) -> dict[s
     operator may only have corrected the query.
     """
     names = {digest: name for name, digest in reversed([*before.items()]) if digest}
-    found = {source.name: names[source.digest] for source in sources if source.digest in names}
-    free = before.keys() - found.values()
-    return {source.name: source.name for source in sources if source.name in free} | found
+    former = {source.name: names[source.digest] for source in sources if source.digest in names}
+    free = before.keys() - former.values()
+    return {source.name: source.name for source in sources if source.name in free} | former

@@ -214,25 +214,25 @@ class PeerMonitor(Component):
                 # succession.
                 await asyncio.sleep(_CONFIRM_SECONDS)
 
-    def _patience(self, found: OpenDifference) -> float:
+    def _patience(self, difference: OpenDifference) -> float:
         """Return for how many seconds two answers may differ without anything being wrong."""
-        config, kind = self._publisher.config, found.question.kind
+        config, kind = self._publisher.config, difference.question.kind
         seconds = [_CONFIRM_SECONDS]
         if kind is Kind.HOST:
-            seconds.append(self._verdict_seconds(found))
+            seconds.append(self._verdict_seconds(difference))
         if kind is Kind.DOMAIN:
             seconds += (getattr(each.origin, "refresh", 0.0) for each in config.sources.others)
             if config.intake.feeds:
                 seconds.append(_TRANSFER_SECONDS)
         return max(seconds)
 
-    def _verdict_seconds(self, found: OpenDifference) -> float:
+    def _verdict_seconds(self, difference: OpenDifference) -> float:
         """Return how many seconds a peer's health checks may lag for the addresses that differ.
 
         Returns 0 if health states cannot explain the difference, because an address is unknown or
         overridden.
         """
-        answer = self._publisher.table.snapshot.answers.get(found.question[1:])
+        answer = self._publisher.table.snapshot.answers.get(difference.question[1:])
         choices = () if answer is None else answer.selection.choices
         forced = {each.member.target.address for each in choices if each.override is not None}
         lapses = {
@@ -240,26 +240,26 @@ class PeerMonitor(Component):
             for target in self._publisher.index.targets
             if target.address not in forced
         }
-        differing = found.here | found.there
-        known = differing <= lapses.keys()
-        return max(map(lapses.__getitem__, differing), default=0.0) if known else 0.0
+        differing = difference.here | difference.there
+        are_checked = differing <= lapses.keys()
+        return max(map(lapses.__getitem__, differing), default=0.0) if are_checked else 0.0
 
     async def compare(self, servers: Sequence[Endpoint]) -> list[PeerStatus]:
         """Query the given or the configured peers now, and return the confirmed results.
 
         Raises ValueError if there are no peers.
         """
-        found = tuple(dict.fromkeys(servers)) or tuple(self._watches)
-        if not found:
+        peers = tuple(dict.fromkeys(servers)) or tuple(self._watches)
+        if not peers:
             raise ValueError(
                 "there is no peer to compare with: give a server as an argument, or set"
                 " peers.servers"
             )
-        return await asyncio.gather(*map(self._compare, found))
+        return await asyncio.gather(*map(self._compare, peers))
 
     async def _compare(self, server: Endpoint) -> PeerStatus:
-        def patience(found: OpenDifference) -> float:
-            return min(self._patience(found), _COMMAND_PATIENCE_SECONDS)
+        def patience(difference: OpenDifference) -> float:
+            return min(self._patience(difference), _COMMAND_PATIENCE_SECONDS)
 
         watch = self._watch(server, patience)
         await watch.compare(_random_samples(), self._gone)
@@ -285,10 +285,10 @@ class PeerMonitor(Component):
         queries = self._hosts_of({change.place[0] for change in done.changes})
         until = time.monotonic() + (_OVERRIDE_SECONDS if is_shared else 0.0)
         while True:
-            found = await asyncio.gather(
+            results = await asyncio.gather(
                 *(self._is_unlike(each, queries) for each in self._watches)
             )
-            unlike = tuple(each for each in found if each is not None)
+            unlike = tuple(each for each in results if each is not None)
             if not unlike or time.monotonic() >= until:
                 return replace(done, unlike=unlike)
             await asyncio.sleep(_FOLLOW_SECONDS)

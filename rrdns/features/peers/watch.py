@@ -169,10 +169,10 @@ def _followed(before: Iterable[OpenDifference], whole: OpenDifference) -> Iterat
         yield whole._replace(here=here, there=there)
 
 
-def _without_redundant(found: Iterable[OpenDifference]) -> Iterator[OpenDifference]:
+def _without_redundant(differences: Iterable[OpenDifference]) -> Iterator[OpenDifference]:
     """Drop redundant differences: if a server refuses a zone, skip the names below it."""
     refused: set[tuple[Name, AnswerSet]] = set()
-    for each in found:
+    for each in differences:
         name, answers = each.question.name, (each.here, each.there)
         above = {(name[offset:], answer) for offset in suffix_offsets(name) for answer in answers}
         if refused.isdisjoint(above):

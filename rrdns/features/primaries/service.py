@@ -176,12 +176,12 @@ class Primaries(Component):
     def states(self) -> Mapping[str, SourceState]:
         """Return the state of each source of transferred zones, by its name."""
         feeds, offset = self._publisher.config.intake.feeds, time.time() - time.monotonic()
-        found = dict(self._standings.states(feeds, offset))
+        states = dict(self._standings.states(feeds, offset))
         for catalog, (why, _) in tuple(self.zones.held_back.items()):
             if catalog in self._feeds:
                 source = self._feeds[catalog].name
-                found[source] = replace(found[source], held_back=why, trouble=None)
-        return found
+                states[source] = replace(states[source], held_back=why, trouble=None)
+        return states
 
     async def accept(self, source: str) -> bool:
         """Accept a catalog update held back for removing many zones; return whether one was."""
@@ -240,7 +240,7 @@ class Primaries(Component):
         if notified_by is not None:
             self._owed.add(name)
         try:
-            found = await self._fetches.fetch(name, feed, held, notified_by, config.intake)
+            result = await self._fetches.fetch(name, feed, held, notified_by, config.intake)
         except PrimariesUnreachableError as error:
             now, held = time.monotonic(), self.zones.held.get(name, NOTHING)
             self.zones.held[name] = held.failed(str(error), now)
@@ -250,14 +250,14 @@ class Primaries(Component):
             # A catalog update may have reset this zone during the transfer.
             if self.zones.held.get(name, NOTHING).octets is held.octets:
                 self._owed.discard(name)
-                await self._take(name, feed, held, found)
+                await self._take(name, feed, held, result)
 
     async def _take(
-        self, name: Name, feed: PrimarySource, held: PrimaryZone, found: TransferResult
+        self, name: Name, feed: PrimarySource, held: PrimaryZone, result: TransferResult
     ) -> None:
-        now, version = time.monotonic(), found.version
+        now, version = time.monotonic(), result.version
         if version is None:
-            self.zones.held[name] = held.confirmed(now).expiring(now, found.expires_in)
+            self.zones.held[name] = held.confirmed(now).expiring(now, result.expires_in)
             self._saves.note(name, is_new=False)
             if name == feed.catalog or is_answered(self._publisher.config, name):
                 return
@@ -266,12 +266,12 @@ class Primaries(Component):
             return
         refused = await self._put(name, version)
         if refused is not None:
-            self._fail(name, feed, Fault.INVALID, f"{found.primary}: {refused}")
+            self._fail(name, feed, Fault.INVALID, f"{result.primary}: {refused}")
             return
         if name not in self.zones.held:
             return  # A catalog update removed or reset the zone.
-        left_out = found.left_out if found.kind == "axfr" else (*held.left_out, *found.left_out)
-        taken = self.zones.held[name].expiring(now, found.expires_in)
+        left_out = result.left_out if result.kind == "axfr" else (*held.left_out, *result.left_out)
+        taken = self.zones.held[name].expiring(now, result.expires_in)
         self.zones.held[name] = replace(taken, left_out=tuple(dict.fromkeys(left_out)))
         self._saves.note(name, is_new=True)
         shown = to_text(name)
@@ -284,8 +284,8 @@ class Primaries(Component):
             "event=zone_transferred zone=%s serial=%d kind=%s primary=%s",
             shown,
             version.serial,
-            found.kind,
-            found.primary,
+            result.kind,
+            result.primary,
         )
 
     def _fail(

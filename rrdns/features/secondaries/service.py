@@ -79,7 +79,7 @@ class Secondaries(Component):
         # When the serial of a zone last jumped past that of a secondary, in monotonic seconds.
         self._stepped: dict[Name, float] = {}
         self._is_stepping = False
-        self._known: dict[Endpoint, _TrackedSecondary] = {}
+        self._tracked: dict[Endpoint, _TrackedSecondary] = {}
         self._loop: asyncio.AbstractEventLoop | None = None
         self._taken = asyncio.Event()
         self._tasks = Tasks()
@@ -93,10 +93,10 @@ class Secondaries(Component):
 
     def _end(self) -> None:
         self._tasks.cancel()
-        for known in self._known.values():
-            if known.notifier is not None:
-                known.notifier.close()
-        self._known.clear()
+        for tracked in self._tracked.values():
+            if tracked.notifier is not None:
+                tracked.notifier.close()
+        self._tracked.clear()
 
     def status(self) -> FeatureStatus:
         """Return the state of each secondary."""
@@ -115,14 +115,14 @@ class Secondaries(Component):
             if secondary.port is not None:
                 place = Endpoint(str(secondary.network.network_address), secondary.port)
                 wanted.setdefault(place, secondary)
-        for place, known in list(self._known.items()):
-            if wanted.get(place) != known.secondary:
-                if known.notifier is not None:
-                    known.notifier.close()
-                del self._known[place]
+        for place, tracked in list(self._tracked.items()):
+            if wanted.get(place) != tracked.secondary:
+                if tracked.notifier is not None:
+                    tracked.notifier.close()
+                del self._tracked[place]
         new = []
         for place, secondary in wanted.items():
-            if place not in self._known:
+            if place not in self._tracked:
                 notifier = None
                 if secondary.gets_notify:
                     source = source_for(place, config.server.listen)
@@ -130,7 +130,7 @@ class Secondaries(Component):
                         place, secondary.key, source, self._soa, partial(self._on_other, place)
                     )
                     new.append(notifier)
-                self._known[place] = _TrackedSecondary(secondary, notifier)
+                self._tracked[place] = _TrackedSecondary(secondary, notifier)
         if new:
             self._tasks.start(self._notify_all(new))
 
@@ -150,7 +150,9 @@ class Secondaries(Component):
             notifier.notify_if_outdated(names)
 
     def _on_publish(self, before: Table, now: Table) -> None:
-        notifiers = [known.notifier for known in self._known.values() if known.notifier is not None]
+        notifiers = [
+            tracked.notifier for tracked in self._tracked.values() if tracked.notifier is not None
+        ]
         if not notifiers:
             return
         old, new = before.snapshot, now.snapshot
@@ -181,7 +183,7 @@ class Secondaries(Component):
         Their copies may have come from that peer, and would go stale.
         """
         for apex, zone in own_zones(self._publisher.table.snapshot.zones).items():
-            if zone.contents.hosts and self._known:
+            if zone.contents.hosts and self._tracked:
                 self._note_held(apex, _serial(zone))
 
     def _on_other(self, place: Endpoint, zone: Name, serial: int) -> None:
@@ -218,19 +220,19 @@ class Secondaries(Component):
 
     def _take(self, report: Report, client: bytes, unix_now: float) -> None:
         address = ipaddress.ip_address(client)
-        found = [
-            known
-            for known in self._known.values()
-            if address in known.secondary.network and known.secondary.key in (None, report.key)
+        candidates = [
+            tracked
+            for tracked in self._tracked.values()
+            if address in tracked.secondary.network and tracked.secondary.key in (None, report.key)
         ]
-        for known in found:
-            known.last = LastTransfer(unix_now, report.zone, report.serial)
+        for tracked in candidates:
+            tracked.last = LastTransfer(unix_now, report.zone, report.serial)
             # Credit the transfer to a secondary only if no other secondary shares its address.
-            if len(found) == 1:
-                if known.notifier is not None:
-                    known.notifier.note_transfer(report.zone, report.serial)
+            if len(candidates) == 1:
+                if tracked.notifier is not None:
+                    tracked.notifier.note_transfer(report.zone, report.serial)
                 if report.zone not in self._publisher.table.snapshot.domains:
-                    known.serials[report.zone] = report.serial
+                    tracked.serials[report.zone] = report.serial
         if report.zone in own_zones(self._publisher.table.snapshot.zones):
             self._versions.note_transfer(str(address), report.zone, report.serial)
         self._taken.set()
@@ -245,34 +247,34 @@ class Secondaries(Component):
 
     def _lacks_newest(self, zone: Name) -> bool:
         soa = self._soa(zone)
-        serials = (known.serials.get(zone) for known in self._known.values())
+        serials = (tracked.serials.get(zone) for tracked in self._tracked.values())
         return soa is not None and any(
             serial is not None and is_newer(serial_of(soa.rdatas[0]), serial) for serial in serials
         )
 
     def states(self) -> tuple[SecondaryState, ...]:
         """Return the state of each secondary that is listed by address, not as a network."""
-        return tuple(self._state(place, known) for place, known in self._known.items())
+        return tuple(self._state(place, tracked) for place, tracked in self._tracked.items())
 
-    def _state(self, place: Endpoint, known: _TrackedSecondary) -> SecondaryState:
-        notifier = known.notifier
+    def _state(self, place: Endpoint, tracked: _TrackedSecondary) -> SecondaryState:
+        notifier = tracked.notifier
         if notifier is None:
-            soas = ((self._soa(zone), serial) for zone, serial in known.serials.items())
+            soas = ((self._soa(zone), serial) for zone, serial in tracked.serials.items())
             behind = sum(
                 soa is not None and is_newer(serial_of(soa.rdatas[0]), serial)
                 for soa, serial in soas
             )
-            return SecondaryState(place.address, place.port, behind, last_transfer=known.last)
+            return SecondaryState(place.address, place.port, behind, last_transfer=tracked.last)
         return SecondaryState(
             place.address,
             place.port,
             notifier.behind,
             notifier.results,
             notifier.last,
-            known.last,
+            tracked.last,
             notifier.late,
             refuses=not notifier.is_open
-            and known.last is None
+            and tracked.last is None
             and notifier.last is not None
             and notifier.last.result in _REFUSALS,
         )
@@ -294,8 +296,8 @@ def _changed(old: Snapshot, new: Snapshot) -> Iterator[Name]:
             yield apex
 
 
-def _serial(found: Zone | Profile) -> int:
-    return found.contents.soa.serial
+def _serial(owner: Zone | Profile) -> int:
+    return owner.contents.soa.serial
 
 
 def _changed_domains(old: Snapshot, new: Snapshot) -> list[Name]:

@@ -38,7 +38,7 @@ class HostedZoneFiles:
 
     - `signed`: the signed zones, as Zone objects.
     - `packed`: the unsigned zones, as bytes.
-    - `told`: all errors, each with its file.
+    - `errors`: all errors, each with its file.
     - `broken`: the first error of each file.
     - `notes`: the records that profiles replaced.
     - `states`: the file counts of each pattern.
@@ -49,7 +49,7 @@ class HostedZoneFiles:
 
     signed: dict[Name, Zone] = field(default_factory=dict)
     packed: dict[Name, bytes] = field(default_factory=dict)
-    told: list[tuple[str, Problem]] = field(default_factory=list)
+    errors: list[tuple[str, Problem]] = field(default_factory=list)
     broken: dict[str, str] = field(default_factory=dict)
     notes: list[Problem] = field(default_factory=list)
     terms: dict[str, str] = field(default_factory=dict)
@@ -63,7 +63,7 @@ class HostedZoneFiles:
         """Return the collected zones and problems."""
         return HostedZones(
             ZoneMap(self.signed, Shards.of(self.packed)),
-            first_remarks([problem for _, problem in self.told]),
+            first_remarks([problem for _, problem in self.errors]),
             self.notes,
             self.broken,
             self.states,
@@ -92,7 +92,7 @@ class HostedZoneFiles:
                 self.drop(self.apexes[file], file)
             self.broken.pop(file, None)
             self.warnings.pop(file, None)
-        self.told = [each for each in self.told if each[0] not in parts]
+        self.errors = [each for each in self.errors if each[0] not in parts]
         return parts
 
     def file_of(self, apex: Name) -> str | None:
@@ -148,7 +148,7 @@ def read_whole_zones(
                     count += 1
         except UnreadableError as error:
             unread.error(place, str(error))
-            result.told += ((entry.zone_files, each) for each in unread.problems)
+            result.errors += ((entry.zone_files, each) for each in unread.problems)
         parts = result.drop_parts()
         skipped, count = skipped + parts, count - len(parts)
         broken = len(result.broken) - broken
@@ -174,7 +174,7 @@ class _Maker:
     """Builds the zones of one profile; `terms` is a digest of the settings that affect them."""
 
     document: Document
-    found: HostedZoneFiles
+    collected: HostedZoneFiles
     profile: Profile
     overlay: Collection[str]
     signed: Collection[Name | str]
@@ -186,24 +186,24 @@ class _Maker:
         self, file: HostedZoneFile, taken: Mapping[Name, str], domains: Collection[Name]
     ) -> None:
         """Add the zone of a file, and record its errors and warnings."""
-        found = self.found
-        made = self._packed(file)
-        if made is not None and self._is_plain(file, made[0], taken, domains):
-            found.apexes[file.shown], found.packed[made[0]] = made[:2]
+        collected = self.collected
+        packed = self._packed(file)
+        if packed is not None and self._is_plain(file, packed[0], taken, domains):
+            collected.apexes[file.shown], collected.packed[packed[0]] = packed[:2]
             return
-        while made is None and file.read is not None:
+        while packed is None and file.read is not None:
             file = file.read()
-            made = self._packed(file)
-        found.included.update(file.includes)
+            packed = self._packed(file)
+        collected.included.update(file.includes)
         own = Report(self.document)
         own.problems.extend(file.problems)
         if file.is_known:
             own.problems.extend(self.earlier.warnings.get(file.shown, ()))
-        named = file.apex or file.named if made is None else made[0]
+        named = file.apex or file.named if packed is None else packed[0]
         apex = self._free_apex(own, file.shown, named, taken, domains)
         if apex is not None:
-            found.apexes[file.shown] = apex
-            if made is None:
+            collected.apexes[file.shown] = apex
+            if packed is None:
                 try:
                     self._make(own, file, apex)
                 except Exception as error:
@@ -213,7 +213,7 @@ class _Maker:
                     own.error(Place(file.shown, 1, 1), what)
                     self._make(own, file._replace(rrsets=()), apex)
             else:
-                _, found.packed[apex], is_replaced = made
+                _, collected.packed[apex], is_replaced = packed
                 if is_replaced:
                     self._note(file.shown, apex)
         if own.problems:
@@ -227,8 +227,8 @@ class _Maker:
             file.is_known
             and not file.includes
             and file.shown not in self.earlier.warnings
-            and apex not in self.found.packed
-            and apex not in self.found.signed
+            and apex not in self.collected.packed
+            and apex not in self.collected.signed
             and why_not(apex, taken, domains) is None
         )
 
@@ -241,12 +241,12 @@ class _Maker:
         domains: Collection[Name],
     ) -> Name | None:
         """Return the apex of a file's zone, or report to `own` why it cannot be served."""
-        found = self.found
+        collected = self.collected
         why = why_not(apex, taken, domains)
         if apex is None or why is not None:
             own.error(Place(file, 1, 1), why or "")
             return None
-        other = found.file_of(apex)
+        other = collected.file_of(apex)
         if other is None:
             return apex
         is_better = other not in self.earlier.apexes and comes_before(file, other, apex)
@@ -260,7 +260,7 @@ class _Maker:
         )
         if not is_better:
             return None
-        found.drop(apex, other)
+        collected.drop(apex, other)
         self._note_problems(loser_report, other)
         return apex
 
@@ -277,34 +277,34 @@ class _Maker:
 
     def _note(self, file: str, apex: Name) -> None:
         """Record which records the profile replaced; notes beyond the limit are only counted."""
-        notes = self.found.notes
+        notes = self.collected.notes
         if len(notes) > MAX_REPORTED:
             notes.append(notes[-1])
         else:
-            zone = self.found.signed.get(apex)
-            whole = whole_of(self.found.packed[apex]) if zone is None else zone.whole
+            zone = self.collected.signed.get(apex)
+            whole = whole_of(self.collected.packed[apex]) if zone is None else zone.whole
             notes.append(replaced_note(file, apex, {} if whole is None else whole.replaced))
 
     def _note_problems(self, own: Report, file: str) -> None:
-        found = self.found
+        collected = self.collected
         errors = [each for each in own.problems if each.severity is Severity.ERROR]
         if errors:
-            found.broken[file] = str(errors[0])
-            found.told += ((file, each) for each in errors)
+            collected.broken[file] = str(errors[0])
+            collected.errors += ((file, each) for each in errors)
         if len(errors) < len(own.problems):
             others = (each for each in own.problems if each.severity is not Severity.ERROR)
-            found.warnings[file] = tuple(others)
+            collected.warnings[file] = tuple(others)
 
     def _make(self, own: Report, file: HostedZoneFile, apex: Name) -> None:
         profile = self.profile
         sets, soa = read_records(
             own, file.shown, file.rrsets, apex, file.bare, is_signed=profile.name in self.signed
         )
-        made = overlaid(sets, soa, profile.contents, self.overlay)
-        warn_of_left_out(own, file.shown, apex, made.left_out, profile.name)
+        result = overlaid(sets, soa, profile.contents, self.overlay)
+        warn_of_left_out(own, file.shown, apex, result.left_out, profile.name)
         # An unreadable line may have held any record, so a partial zone gives no negative answers.
-        contents = replace(made.contents, is_partial=own.failed)
-        whole = HostedZoneInfo(profile.name, file.shown, made.covered)
-        self.found.add(Zone(apex, contents, whole), self.signed)
+        contents = replace(result.contents, is_partial=own.failed)
+        whole = HostedZoneInfo(profile.name, file.shown, result.covered)
+        self.collected.add(Zone(apex, contents, whole), self.signed)
         if whole.replaced:
             self._note(file.shown, apex)

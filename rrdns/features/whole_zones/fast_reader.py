@@ -90,8 +90,8 @@ def cover_of(profile: Profile, parts: Collection[str]) -> Cover | None:
     Returns None if the fast reader cannot apply it, because it depends on more of a zone's content.
     """
     own, apex = RRset(NS, 0, ()), profile.contents.rrsets.get(b"", {})
-    found = list(over({b"": {NS: own}}, profile.contents, parts))
-    places = [(owner, rrset.rrtype) for owner, rrset in found]
+    rrsets = list(over({b"": {NS: own}}, profile.contents, parts))
+    places = [(owner, rrset.rrtype) for owner, rrset in rrsets]
     if any(rrtype == DNAME or (owner and rrtype == NS) for owner, rrtype in places):
         return None
     if has_policy(profile.contents) and any(
@@ -101,7 +101,7 @@ def cover_of(profile: Profile, parts: Collection[str]) -> Cover | None:
         # conflicts.
         return None
     sets: list[tuple[Prefix | None, int, bytes]]
-    sets = [(owner, rrset.rrtype, packed_set(rrset)) for owner, rrset in found]
+    sets = [(owner, rrset.rrtype, packed_set(rrset)) for owner, rrset in rrsets]
     if MX_BELOW in parts and MX in apex:
         if any(owner and rrtype == MX for owner, rrtype in places):
             return None

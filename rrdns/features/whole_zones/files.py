@@ -45,14 +45,14 @@ class ZoneFiles:
     `stamps` holds the stamps of all files by absolute path.
     """
 
-    def __init__(self, reader: Reader, directory: Path, known: LoadCache) -> None:
+    def __init__(self, reader: Reader, directory: Path, cache: LoadCache) -> None:
         self.stamps: dict[str, Stamp | None] = {}
         self._reader = reader
         self._directory = directory
         self._here = f"{Path.cwd()}/"
-        self._known = known
-        self.earlier = known.earlier
-        self.sha256_with = known.sha256_with
+        self._cache = cache
+        self.earlier = cache.earlier
+        self.sha256_with = cache.sha256_with
         self._read: dict[str, KnownFile] = {}
 
     def find(self, pattern: str) -> Iterator[HostedZoneFile]:
@@ -61,29 +61,31 @@ class ZoneFiles:
         Raises UnreadableError if the pattern names a directory. If the directory cannot be listed,
         yields the files known from the last load and then raises it.
         """
-        found, failure = str(self._directory / pattern), None
+        full_pattern, failure = str(self._directory / pattern), None
         try:
-            files = self._reader.find(found)
+            files = self._reader.find(full_pattern)
         except OSError as error:
             # A listing error does not mean that the files are gone, so their zones stay.
-            files = sorted(file for file in self._known.files if Path(file).match(found))
+            files = sorted(file for file in self._cache.files if Path(file).match(full_pattern))
             failure = error.strerror or "read error"
-        if not files and failure is None and Path(found).is_dir():
-            raise UnreadableError(f"{found} is a directory: name its files, as in {found}/*")
+        if not files and failure is None and Path(full_pattern).is_dir():
+            raise UnreadableError(
+                f"{full_pattern} is a directory: name its files, as in {full_pattern}/*"
+            )
         whole = [file if file.startswith("/") else self._here + file for file in files]
-        is_pattern, listed = glob.has_magic(found), whole if failure is None else ()
-        at = listing(listed) if is_pattern else self._reader.stamps([found])[0]
-        self.stamps[str(Path(found).absolute())] = at
-        known = {file: self._known.files[file] for file in files if file in self._known.files}
-        paths = [path for each in known.values() for path, _ in each.stamps]
+        is_pattern, listed = glob.has_magic(full_pattern), whole if failure is None else ()
+        at = listing(listed) if is_pattern else self._reader.stamps([full_pattern])[0]
+        self.stamps[str(Path(full_pattern).absolute())] = at
+        cached = {file: self._cache.files[file] for file in files if file in self._cache.files}
+        paths = [path for each in cached.values() for path, _ in each.stamps]
         now = dict(zip(paths, self._reader.stamps(paths), strict=True))
         same = {
             file
-            for file, before in known.items()
+            for file, before in cached.items()
             if all(is_same(now[path], then) for path, then in before.stamps)
         }
-        self._read.update((file, known[file]) for file in same)
-        self.stamps.update((path, now[path]) for file in same for path, _ in known[file].stamps)
+        self._read.update((file, cached[file]) for file in same)
+        self.stamps.update((path, now[path]) for file in same for path, _ in cached[file].stamps)
         if active := self.earlier.apexes:
             # If two files hold the same zone, the first wins, so the active files come first.
             files.sort(key=lambda file: file not in active)
@@ -98,13 +100,13 @@ class ZoneFiles:
                 else:
                     yield self._file(file)
         if failure is not None:
-            raise UnreadableError(f"{Path(found).parent} cannot be read: {failure}")
+            raise UnreadableError(f"{Path(full_pattern).parent} cannot be read: {failure}")
 
-    def known(self, resolved: ResolveResult) -> LoadCache:
+    def cache(self, resolved: ResolveResult) -> LoadCache:
         """Return the cache for the next load."""
         for file in resolved.broken_zones:
             self._read.pop(file, None)
-        return LoadCache(self._read, resolved.earlier, self._known.kept, self.sha256_with)
+        return LoadCache(self._read, resolved.earlier, self._cache.kept, self.sha256_with)
 
     def digest(self) -> bytes:
         """Return a digest of all files that were read; empty if there are none."""
@@ -118,20 +120,20 @@ class ZoneFiles:
 
     def _file(self, shown: str) -> HostedZoneFile:
         """Read a file; its text is parsed only if it has to be."""
-        at, found = self._reader.read(shown)
+        at, source = self._reader.read(shown)
         path = shown if shown.startswith("/") else self._here + shown
         self.stamps[path] = at
-        self._read[shown] = _known_file(path, at, found.data)
-        parse = partial(self._parsed, shown, found)
-        return HostedZoneFile(shown, read=parse, data=None if found.failure else found.data)
+        self._read[shown] = _known_file(path, at, source.data)
+        parse = partial(self._parsed, shown, source)
+        return HostedZoneFile(shown, read=parse, data=None if source.failure else source.data)
 
-    def _parsed(self, shown: str, found: SourceFile) -> HostedZoneFile:
+    def _parsed(self, shown: str, source: SourceFile) -> HostedZoneFile:
         """Parse a file, and read those that it includes."""
         first = self._read[shown]
-        stamps, digest = dict(first.stamps), _digest(found.data)
+        stamps, digest = dict(first.stamps), _digest(source.data)
 
         def read(path: Path) -> bytes:
-            other = found
+            other = source
             if str(path) != shown:
                 at, other = self._reader.read(str(path))
                 stamps[str(path.absolute())] = at
@@ -163,12 +165,12 @@ class ChangedZones(NamedTuple):
     """
 
     zones: Mapping[Name, bytes]
-    known: LoadCache
+    cache: LoadCache
     stamps: Mapping[str, Stamp | None]
     sha256: str
 
 
-def read_changed(paths: Iterable[str], known: LoadCache, reader: Reader) -> ChangedZones | None:
+def read_changed(paths: Iterable[str], cache: LoadCache, reader: Reader) -> ChangedZones | None:
     """Read only the changed files of hosted zones; `paths` are absolute.
 
     Returns None if a full reload is needed: a path is no known zone file, has includes, or has a
@@ -179,19 +181,19 @@ def read_changed(paths: Iterable[str], known: LoadCache, reader: Reader) -> Chan
     stamps: dict[str, Stamp | None] = {}
     here = f"{Path.cwd()}/"
     for path in paths:
-        shown = path if path in known.files else path.removeprefix(here)
-        before = known.files.get(shown)
+        shown = path if path in cache.files else path.removeprefix(here)
+        before = cache.files.get(shown)
         if before is None or len(before.stamps) > 1:
             return None
-        at, found = reader.read(path)
-        made = None if found.failure else known.earlier.remade(shown, found.data)
-        if made is None:
+        at, source = reader.read(path)
+        packed = None if source.failure else cache.earlier.remade(shown, source.data)
+        if packed is None:
             return None
-        stamps[path], files[shown] = at, _known_file(path, at, found.data)
-        apex, zones[apex] = made
-    files = {**known.files, **files}
-    known = replace(known, files=files)
-    return ChangedZones(zones, known, stamps, known.sha256_with(digest_of(files)))
+        stamps[path], files[shown] = at, _known_file(path, at, source.data)
+        apex, zones[apex] = packed
+    files = {**cache.files, **files}
+    cache = replace(cache, files=files)
+    return ChangedZones(zones, cache, stamps, cache.sha256_with(digest_of(files)))
 
 
 def digest_of(files: Mapping[str, KnownFile]) -> bytes:
@@ -231,31 +233,31 @@ def read_whole_file(shown: str, read: Callable[[Path], bytes]) -> HostedZoneFile
         return HostedZoneFile(shown, named_after(shown), problems=(problem,))
     named = named_after(shown, data)
     include = _include_below(path.parent, read)
-    found = read_zone(data, shown, None, include=include)
+    zone = read_zone(data, shown, None, include=include)
     problems: list[Problem] = []
-    if found.nameless and named is not None:
-        found = read_zone(data, shown, named, include=include)
+    if zone.nameless and named is not None:
+        zone = read_zone(data, shown, named, include=include)
         if why := doubt(shown, named, data):
             problems.append(Problem(shown, 1, 1, "", why, Severity.WARNING))
     # Provider-specific records work only on the provider's servers, so they are mere warnings.
-    specials = {problem: owner for owner, problem in found.specials}
+    specials = {problem: owner for owner, problem in zone.specials}
     problems += (
         replace(each, severity=Severity.WARNING) if each in specials else each
-        for each in found.problems
+        for each in zone.problems
     )
-    problems += found.remarks
+    problems += zone.remarks
     bare = tuple(specials.values())
-    return HostedZoneFile(shown, named, found.apex, found.rrsets, problems, bare=bare)
+    return HostedZoneFile(shown, named, zone.apex, zone.rrsets, problems, bare=bare)
 
 
 def _include_below(directory: Path, read: Callable[[Path], bytes]) -> Include:
     """Return a function that reads files for `$INCLUDE`, but only those below `directory`."""
     top = directory.resolve()
 
-    def find(found: Path) -> tuple[str, bytes]:
-        if not found.resolve().is_relative_to(top):
-            raise ValueError(f"{found} is not below {directory}: only files there are included")
-        return str(found), read(found)
+    def find(path: Path) -> tuple[str, bytes]:
+        if not path.resolve().is_relative_to(top):
+            raise ValueError(f"{path} is not below {directory}: only files there are included")
+        return str(path), read(path)
 
     def include(name: str, file: str) -> tuple[str, bytes]:
         try:

@@ -77,8 +77,8 @@ class PreviousLoad:
         cover = self.covers.get(origin_of(before)[0])
         # If the file had only INFO notes before, silently skip out-of-zone records: control panels
         # put their own name server into every zone.
-        made = None if cover is None else cover.pack(data, file, skips_others=bool(warning_texts))
-        return None if made is None or made[0] != apex else made[:2]
+        packed = None if cover is None else cover.pack(data, file, skips_others=bool(warning_texts))
+        return None if packed is None or packed[0] != apex else packed[:2]
 
     def zone_of(self, file: str, profile: str, terms: str) -> tuple[Name, bytes, bool] | None:
         """Return the apex and packed bytes of an unchanged file's zone, or None if outdated.

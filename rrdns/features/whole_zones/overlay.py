@@ -20,8 +20,8 @@ Sets: TypeAlias = Mapping[Prefix, Mapping[int, RRset]]
 class OverlayResult:
     """A zone with a profile's records applied, and its differences from the original.
 
-    `covered` has the replaced RRsets, as in `Whole`. `left_out` has the owner and type of each
-    profile RRset that conflicts with the zone.
+    `covered` has the replaced RRsets, as in `HostedZoneInfo`. `left_out` has the owner and type of
+    each profile RRset that conflicts with the zone.
     """
 
     contents: Contents

@@ -75,29 +75,29 @@ class ZoneCache(Component):
             self._saver.note_change()
 
     def _take(self, file: ZoneCacheFile) -> Callable[[], None] | None:
-        known = self._reloads.known
+        cache = self._reloads.cache
         # Keep this cheap: a zone from a primary may change every second, and there may be 100,000
         # zone files.
         if (
-            known.files is self._seen
+            cache.files is self._seen
             or self._reloads.state.stale
-            or not (known.files or self._kept)
+            or not (cache.files or self._kept)
         ):
             return None
-        return partial(self._save, file, known, packed_zones(self._publisher.config.zones))
+        return partial(self._save, file, cache, packed_zones(self._publisher.config.zones))
 
-    def _save(self, file: ZoneCacheFile, known: LoadCache, zones: Mapping[Name, bytes]) -> None:
+    def _save(self, file: ZoneCacheFile, cache: LoadCache, zones: Mapping[Name, bytes]) -> None:
         """Write the changes since the last save to the cache."""
-        files = {name: each for name, each in known.files.items() if _can_be_kept(name, each)}
+        files = {name: each for name, each in cache.files.items() if _can_be_kept(name, each)}
         if changed := differing(self._kept, files):
             rows = (
-                _row(each, files[each], known.earlier, zones) for each in changed if each in files
+                _row(each, files[each], cache.earlier, zones) for each in changed if each in files
             )
             # This is only a cache: after any error it is rewritten from scratch.
             kept, self._kept = self._kept, {}
-            file.save(_about(known.earlier.terms), filter(None, rows), changed if kept else None)
+            file.save(_about(cache.earlier.terms), filter(None, rows), changed if kept else None)
             self._kept = files
-        self._seen = known.files
+        self._seen = cache.files
 
 
 def kept_zones(directory: Path) -> LoadCache:

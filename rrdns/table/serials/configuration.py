@@ -53,12 +53,12 @@ def continued(
         for apex, data in (packed_zones(config.zones).items() if now is not None and zones else ())
         if (entry := zones.get(to_text(apex))) is not None
     }
-    made = ZoneMap(own, packed_zones(config.zones).changed(packed))
+    zone_map = ZoneMap(own, packed_zones(config.zones).changed(packed))
     own_profiles = {
         name: Profile(name, restored(profile.contents, profiles.get(name)))
         for name, profile in config.profiles.items()
     }
-    return _above(replace(config, zones=made, profiles=own_profiles), change, now)
+    return _above(replace(config, zones=zone_map, profiles=own_profiles), change, now)
 
 
 def renumbered(config: Config, served: Snapshot, change: Membership, unix_now: int) -> Config:
@@ -118,11 +118,11 @@ def _zones_above(zones: Mapping[Name, Zone], lasts: Lasts, unix_now: int) -> Map
         contents = zones[apex].contents
         if contents.is_partial or is_newer(contents.soa.serial, last):
             continue
-        made = serials.changed(contents, last, unix_now)
+        raised = serials.changed(contents, last, unix_now)
         if apex in packed:
-            packed_by_apex[apex] = with_serial(packed[apex], made.soa.serial)
+            packed_by_apex[apex] = with_serial(packed[apex], raised.soa.serial)
         else:
-            put[apex] = replace(own[apex], contents=made)
+            put[apex] = replace(own[apex], contents=raised)
     if not put and not packed_by_apex:
         return zones
     return ZoneMap(with_own(own, put), packed.changed(packed_by_apex))
@@ -180,9 +180,9 @@ def above(
 ) -> Mapping[Name, Zone]:
     """Return the zones, with a newer serial for each that still has its serial in `lasts`."""
     own = own_zones(zones)
-    found = {
+    raised = {
         apex: replace(own[apex], contents=serials.changed(own[apex].contents, last, unix_now))
         for apex, last in lasts.items()
         if apex in own and own[apex].contents.soa.serial == last
     }
-    return with_own(zones, found)
+    return with_own(zones, raised)

@@ -149,20 +149,20 @@ def _digest(*parts: object) -> str:
 
 
 def restored(
-    new: Contents, known: SerialState, unix_now: int | None, *, in_doubt: bool
+    new: Contents, saved: SerialState, unix_now: int | None, *, in_doubt: bool
 ) -> Contents:
     """Return contents with their serial after a restart.
 
-    `in_doubt` means that newer serials may have been served after `known` was saved.
+    `in_doubt` means that newer serials may have been served after `saved` was saved.
     """
-    serial, lower_bound = known.serial, max(known.lower_bound, lower_bound_of(new))
+    serial, lower_bound = saved.serial, max(saved.lower_bound, lower_bound_of(new))
     if new.is_partial:
         return with_serial(new, serial)
     # A serial from the hosted zone's own source is the same on all servers, so it stays valid even
     # if the saved state may be out of date.
     is_owners = isinstance(new.rrsets, PackedSets) and new.soa.serial == serial
     is_raised = new.soa.is_serial_given and is_newer(new.soa.serial, serial)
-    if digest(new) != known.contents or is_raised or (in_doubt and not is_owners):
+    if digest(new) != saved.contents or is_raised or (in_doubt and not is_owners):
         return changed(new, serial, unix_now, lower_bound)
     return with_serial(new, serial, lower_bound)
 
@@ -275,7 +275,7 @@ def with_other_keys(snapshot: Snapshot, served: Snapshot) -> Iterator[str]:
 
 def resumed(
     snapshot: Snapshot,
-    known: Mapping[str, SerialState],
+    saved: Mapping[str, SerialState],
     unix_now: int,
     *,
     in_doubt: bool,
@@ -288,7 +288,7 @@ def resumed(
     """
     updated = {}
     for apex, zone in own_zones(snapshot.zones).items():
-        entry, contents = known.get(to_text(apex)), zone.contents
+        entry, contents = saved.get(to_text(apex)), zone.contents
         if entry is None:
             continue
         now = addresses(contents, snapshot.answers)

@@ -43,4 +43,4 @@ def test_zone_files_have_the_same_names_as_at_a_reload(
     zone.write_text("@ 60 SOA ns. root. 1 2 3 4 5\n@ 60 NS ns.\n")
     monkeypatch.chdir(config_path.parent)
     loaded = serve._load(config_path.name, strict=False)
-    assert loaded.known.files.keys() == {str(zone)}
+    assert loaded.cache.files.keys() == {str(zone)}

@@ -174,8 +174,8 @@ async def test_the_copies_are_not_taken_for_the_files_of_today(stage: Stage) -> 
     assert b"\xc0\0\2\1" in packed_zones(stale.config.zones)[from_text("shop.test.")]
     stage.path.write_text(good)
     # Load the repaired configuration as a reload would, reusing the active zones.
-    earlier = replace(stale.known.earlier, zones=stale.config.zones)
-    now = load(stage.path, known=replace(stale.known, earlier=earlier))
+    earlier = replace(stale.cache.earlier, zones=stale.config.zones)
+    now = load(stage.path, cache=replace(stale.cache, earlier=earlier))
     assert b"\xc0\0\2\2" in packed_zones(now.config.zones)[from_text("shop.test.")]
 
 

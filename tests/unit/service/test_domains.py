@@ -59,7 +59,7 @@ def test_a_zone_shows_the_skipped_records_of_its_file(tmp_path: Path, config: Co
     file = tmp_path / "shop.test.zone"
     file.write_text(file.read_text() + "www CNAME a.test.\nwww TXT x\n")
     loaded = load(tmp_path / "rrdns.yaml")
-    reloads: Any = SimpleNamespace(known=loaded.known, broken_zones={})
+    reloads: Any = SimpleNamespace(cache=loaded.cache, broken_zones={})
     publisher: Any = SimpleNamespace(config=replace(loaded.config, path=config.path))
     lists: Any = None
     state = Domains(lists, reloads, publisher).zone(from_text("shop.test"))

@@ -195,12 +195,12 @@ def test_a_zone_of_an_earlier_load_is_taken_as_it_is(path: Path) -> None:
     # A zone without NS records at its apex gets a warning on every load.
     _write(path, "shop.test", HEAD.replace("@ NS", "sub NS"))
     first = load(path)
-    again = load(path, known=first.known)
+    again = load(path, cache=first.cache)
     apex = from_text("shop.test.")
     assert packed_zones(again.config.zones)[apex] is packed_zones(first.config.zones)[apex]
     assert again.problems == first.problems != ()
     path.write_text(OF_FILES.replace("10 mx1", "20 mx1"))
-    other = load(path, known=first.known)
+    other = load(path, cache=first.cache)
     assert packed_zones(other.config.zones)[apex] != packed_zones(first.config.zones)[apex]
 
 
@@ -208,7 +208,7 @@ def test_a_zone_of_an_earlier_load_is_taken_as_it_is(path: Path) -> None:
 def test_another_text_of_a_plain_file_makes_its_zone_alone(path: Path, more: str) -> None:
     _write(path, "shop.test", f"{HEAD}www A 192.0.2.80\n{more}")
     file = str(path.parent / "shop.test.zone")
-    earlier = load(path).known.earlier
+    earlier = load(path).cache.earlier
     other = f"{HEAD}www A 192.0.2.81\n{more}"
     made = earlier.remade(file, other.encode())
     _write(path, "shop.test", other)
@@ -222,7 +222,7 @@ def test_another_text_of_a_plain_file_makes_its_zone_alone(path: Path, more: str
 def test_a_file_with_warnings_needs_a_full_reload(path: Path) -> None:
     _write(path, "shop.test", HEAD.replace("@ NS", "sub NS"))
     file = str(path.parent / "shop.test.zone")
-    assert load(path).known.earlier.remade(file, HEAD.encode()) is None
+    assert load(path).cache.earlier.remade(file, HEAD.encode()) is None
 
 
 @pytest.mark.parametrize("dnssec", ["true", "false"])

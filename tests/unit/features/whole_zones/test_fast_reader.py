@@ -81,7 +81,7 @@ def _assert_same(one: LoadResult, other: LoadResult) -> None:
     assert [apex for apex in quick if quick[apex] != long[apex]] == []
     assert (one.problems, one.advice) == (other.problems, other.advice)
     assert (one.config.sha256, one.files) == (other.config.sha256, other.files)
-    told, wanted = one.known.earlier, other.known.earlier
+    told, wanted = one.cache.earlier, other.cache.earlier
     assert (told.apexes, told.warnings) == (wanted.apexes, wanted.warnings)
 
 

@@ -67,14 +67,14 @@ def _octets(loaded: LoadResult, name: str) -> bytes:
 def test_a_reload_reads_only_the_files_that_changed(path: Path, read: list[str]) -> None:
     first = load(path)
     assert read == ["other.test.zone", "shop.test.zone"]
-    again = load(path, known=first.known)
+    again = load(path, cache=first.cache)
     assert len(read) == 2
     assert _octets(again, "shop.test.") is _octets(first, "shop.test.")
     assert (again.config.sha256, again.files) == (first.config.sha256, first.files)
     # The warning about missing NS records at the apex is repeated, although the file is not reread.
     assert again.problems == first.problems != ()
     (path.parent / "more").write_text("www 60 A 192.0.2.200\n")
-    changed = load(path, known=again.known)
+    changed = load(path, cache=again.cache)
     assert read[2:] == ["shop.test.zone"]
     assert changed.config.sha256 != first.config.sha256
     assert _octets(changed, "shop.test.") != _octets(first, "shop.test.")
@@ -84,7 +84,7 @@ def test_a_reload_reads_only_the_files_that_changed(path: Path, read: list[str])
 def test_another_profile_rebuilds_all_zones(path: Path, read: list[str]) -> None:
     first = load(path)
     path.write_text(OF_FILES.replace("10 mx1", "20 mx1"))
-    assert _octets(load(path, known=first.known), "shop.test.") != _octets(first, "shop.test.")
+    assert _octets(load(path, cache=first.cache), "shop.test.") != _octets(first, "shop.test.")
     assert len(read) == 4
 
 
@@ -94,7 +94,7 @@ def test_a_profile_that_is_signed_now_signs_its_hosted_zones(path: Path, read: l
         OF_FILES.replace("    mx:", "    dnssec: true\n    mx:")
         + "server: {state_directory: state}\n"
     )
-    signed = load(path, known=first.known).config
+    signed = load(path, cache=first.cache).config
     assert {from_text("shop.test."), from_text("other.test.")} <= signed.signed
     assert not packed_zones(signed.zones)
     assert len(read) == 4
@@ -115,7 +115,7 @@ def test_zones_stay_while_their_directory_is_unreadable(
 
     first = load(path)
     monkeypatch.setattr(reading, "find", fail)
-    again = load(path, tolerant=True, known=first.known)
+    again = load(path, tolerant=True, cache=first.cache)
     assert packed_zones(again.config.zones).keys() == packed_zones(first.config.zones).keys()
     # The recorded state matches what the file watcher sees, so it notices when the files return.
     pattern = str(path.parent / "*.zone")
@@ -137,7 +137,7 @@ def test_a_directory_is_no_pattern(path: Path) -> None:
 def test_a_broken_file_is_read_each_time(path: Path, read: list[str]) -> None:
     (path.parent / "more").write_text("www 60 A x\n")
     first = load(path, tolerant=True)
-    again = load(path, tolerant=True, known=first.known)
+    again = load(path, tolerant=True, cache=first.cache)
     assert read[2:] == ["shop.test.zone"]
     assert again.broken_zones == first.broken_zones != {}
 
@@ -148,7 +148,7 @@ def test_changed_files_are_read_alone(path: Path) -> None:
     plain.write_text(_SOA + more)
     first = load(path)
     plain.write_text(f"{_SOA}{more}www 60 A 192.0.2.7\n")
-    found = read_changed([str(plain)], first.known, Reader())
+    found = read_changed([str(plain)], first.cache, Reader())
     again = load(path)
     assert found is not None
     assert found.zones == {from_text("plain.test."): _octets(again, "plain.test.")}
@@ -157,11 +157,11 @@ def test_changed_files_are_read_alone(path: Path) -> None:
     # A changed zone name, a syntax error and a deleted file each require a full reload.
     for text in (_SOA.replace("@", "other.test."), "www 60 A x\n", None):
         plain.unlink() if text is None else plain.write_text(text + more)
-        assert read_changed([str(plain)], first.known, Reader()) is None
+        assert read_changed([str(plain)], first.cache, Reader()) is None
     # A full reload is also needed for a file with includes, a file with a warning, and non-zone
     # files.
     for name in ("shop.test.zone", "other.test.zone", "more", "rrdns.yaml"):
-        assert read_changed([str(path.parent / name)], first.known, Reader()) is None
+        assert read_changed([str(path.parent / name)], first.cache, Reader()) is None
 
 
 def test_the_stamps_of_a_load_hold_from_any_directory(
@@ -181,7 +181,7 @@ def test_of_two_files_for_a_zone_the_active_one_stays(path: Path) -> None:
     for name in ("copy-of-shop.test.db", "shop.test.db", "named.conf.local"):
         (zones / name).write_text(text)
     first = load(path, tolerant=True)
-    assert first.known.earlier.apexes == {str(zones / "shop.test.db"): from_text("shop.test")}
+    assert first.cache.earlier.apexes == {str(zones / "shop.test.db"): from_text("shop.test")}
     told = [each.message.partition(" in /")[0] for each in (*first.problems, *first.advice)]
     assert "the zone shop.test is already defined" in told
     assert any(
@@ -190,8 +190,8 @@ def test_of_two_files_for_a_zone_the_active_one_stays(path: Path) -> None:
     )
     # A new duplicate does not displace the active file, even if its name sorts first.
     (zones / "a").write_text(text)
-    again = load(path, tolerant=True, known=first.known)
-    assert again.known.earlier.apexes == first.known.earlier.apexes
+    again = load(path, tolerant=True, cache=first.cache)
+    assert again.cache.earlier.apexes == first.cache.earlier.apexes
 
 
 def test_data_missing_from_a_file_is_reported() -> None:

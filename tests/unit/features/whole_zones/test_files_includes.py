@@ -64,7 +64,7 @@ def test_a_file_that_others_include_is_no_zone(tmp_path: Path) -> None:
     (tmp_path / "zones" / "head.inc").write_text(START)
     (tmp_path / "zones" / "shop.test").write_text("$INCLUDE head.inc\n$INCLUDE hosts.inc\n")
     before = load(path)
-    for found in (before, load(path, known=before.known)):
+    for found in (before, load(path, cache=before.cache)):
         assert [to_text(apex) for apex, _ in found.config.whole_zones()] == ["shop.test."]
         assert "head.inc" in "".join(map(str, found.problems))
         assert found.broken_zones == {}

@@ -15,7 +15,7 @@ def test_a_zone_holds_as_long_as_its_profile_does(tmp_path: Path) -> None:
     (tmp_path / "rrdns.yaml").write_text(OF_FILES)
     zone = tmp_path / "shop.test.zone"
     zone.write_text("@ 60 SOA ns. root. 1 2 3 4 5\n@ 60 NS ns.\n")
-    earlier = load(tmp_path / "rrdns.yaml").known.earlier
+    earlier = load(tmp_path / "rrdns.yaml").cache.earlier
     apex, file = from_text("shop.test"), str(zone)
     octets = packed_zones(earlier.zones)[apex]
     ((profile, terms),) = earlier.terms.items()
@@ -31,11 +31,11 @@ def test_a_file_that_did_not_change_keeps_its_zone(tmp_path):
         "@ 60 SOA ns.a.test. b.test. 7 2 3 4 5\n@ 60 NS ns.a.test.\n"
     )
     first = load(tmp_path / "rrdns.yaml")
-    again = load(tmp_path / "rrdns.yaml", known=first.known)
+    again = load(tmp_path / "rrdns.yaml", cache=first.cache)
     one, other = (packed_zones(each.config.zones) for each in (first, again))
     assert list(one) == [from_text("shop.test")]
     assert all(other[apex] is data for apex, data in one.items())
-    assert again.known.earlier.apexes == first.known.earlier.apexes
+    assert again.cache.earlier.apexes == first.cache.earlier.apexes
 
 
 def test_a_file_was_written_when_it_or_an_included_file_last_changed() -> None:

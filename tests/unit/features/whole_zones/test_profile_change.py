@@ -38,7 +38,7 @@ def test_zones_of_all_kinds_match_a_restart(tmp_path: Path) -> None:
     for other in OTHERS:
         path.write_text(OF_FILES.replace("    mx:", f"    {other}\n    mx:"))
         wanted = packed_zones(load(path).config.zones)
-        before = load(path, known=before.known)
+        before = load(path, cache=before.cache)
         assert dict(packed_zones(before.config.zones)) == dict(wanted)
 
 
