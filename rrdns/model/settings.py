@@ -17,8 +17,7 @@ from rrdns.features.dnssec.model import DnssecSettings
 from rrdns.features.mta_sts.model import MtaSts
 from rrdns.features.primaries.model import PrimarySettings
 from rrdns.features.secondaries.model import Transfers
-from rrdns.model.endpoints import Endpoint as Endpoint
-from rrdns.model.endpoints import Network
+from rrdns.model.endpoints import Endpoint, Network
 from rrdns.model.hosts import Host, Node
 from rrdns.model.names import Name
 from rrdns.model.sources import Source

@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Iterable, Mapping
 from contextlib import AsyncExitStack
-from typing import TYPE_CHECKING, Any, Protocol
+from typing import TYPE_CHECKING, Protocol
 
 from rrdns.health.state import TargetState
 from rrdns.model.assessment import Assessments
@@ -11,8 +11,6 @@ from rrdns.model.targets import TargetKey
 from rrdns.web.feature_status import FeatureStatus
 
 if TYPE_CHECKING:
-    from rrdns.web.concerns import Concern
-    from rrdns.web.metric_family import Family
     from rrdns.web.routes import Handler
     from rrdns.web.view import View
 
@@ -21,8 +19,8 @@ class Component(Protocol):
     """One component of a running server. Only the component itself changes its state.
 
     A subclass defines only the methods that it needs. All methods except `routes` are called on the
-    main event loop and must not block it. `status` and the methods below it are called only for
-    components that belong to a feature.
+    main event loop and must not block it. `observe`, `decide` and `routes` are called only for
+    features; `status` is also called for `PendingRestart`.
     """
 
     async def start(self, stack: AsyncExitStack) -> None:  # noqa: ARG002 - for subclasses
@@ -46,7 +44,7 @@ class Component(Protocol):
         """Return a line for each fault of this component; any line makes `/healthz` fail."""
         return ()
 
-    def status(self) -> FeatureStatus | Mapping[str, Any]:
+    def status(self) -> FeatureStatus:
         """Return what the feature adds to the status JSON, the status page and the metrics."""
         return FeatureStatus()
 
@@ -57,14 +55,6 @@ class Component(Protocol):
     def decide(self, assessments: Assessments) -> Assessments:
         """Return the assessments that count, given this server's own. Called in any thread."""
         return assessments
-
-    def concerns(self) -> Iterable["Concern"]:
-        """Return warnings for `rrdns status` and the status page; `/healthz` ignores them."""
-        return ()
-
-    def metrics(self) -> Iterable["Family"]:
-        """Return metric families to add to `/metrics`. Their rows are read in another thread."""
-        return ()
 
     def routes(
         self,
@@ -78,8 +68,4 @@ class Component(Protocol):
         Otherwise they serve the read-only HTTP port and run in the HTTP thread, where `view` is
         safe to call.
         """
-        return {}
-
-    def view_fields(self) -> Mapping[str, Any]:
-        """Return values for the fields that `View` declares for this feature."""
         return {}

@@ -6,7 +6,7 @@ from contextlib import AsyncExitStack
 from dataclasses import dataclass
 from os.path import lexists
 from pathlib import Path
-from typing import Any, cast, overload
+from typing import Any, cast
 
 from rrdns.features import FEATURES, ComponentType, Feature, Handle
 from rrdns.model.settings import Config
@@ -121,13 +121,9 @@ class RunningFeatures:
         """The components of all loaded features; any thread may read this."""
         return self.early.components + self.late.components
 
-    @overload
-    def get(self, handle: Handle[ComponentType]) -> ComponentType | None: ...
-    @overload
-    def get(self, handle: str) -> Any: ...
-    def get(self, handle: str) -> Any:
+    def get(self, handle: Handle[ComponentType]) -> ComponentType | None:
         """Return a feature's component, or None if the feature was never used."""
-        return self._loaded.get(handle)
+        return cast("ComponentType | None", self._loaded.get(handle))
 
     def create(self, handle: Handle[ComponentType]) -> ComponentType:
         """Return a feature's component, creating it if necessary; it starts with its group."""

@@ -165,25 +165,18 @@ class Publisher:
         """Return when all noted changes are published."""
         await self._all_published.wait()
 
-    async def revise(self, make: Callable[[Config], Config], *, is_quick: bool = False) -> None:
+    async def revise(self, make: Callable[[Config], Config]) -> None:
         """Replace the active configuration with `make(config)`, and publish the result.
 
         `make` runs in a thread, one call at a time. If it raises, nothing changes. All components
         adopt the new configuration before it is served.
-
-        With `is_quick`, `make` is called directly. Use that only for changes that are faster than
-        starting a thread and that affect no signed records.
         """
         async with self._revising:
-            if is_quick:
-                config, index, table = self._prepare(make, is_quick=True)
-            else:
-                config, index, table = await in_background(self._prepare, make)
+            config, index, table = await in_background(self._prepare, make)
             self.config, self.index = config, index
             self._adopt(config)
             self._publish(table)
-            if not is_quick:
-                self._settling.settle()
+            self._settling.settle()
 
     def troubles(self) -> Iterable[str]:
         """Yield an error message for a failed publish, and one for each failing input."""
@@ -197,9 +190,7 @@ class Publisher:
 
     # --- building and publishing one table ------------------------------------------------------
 
-    def _prepare(
-        self, make: Callable[[Config], Config], *, is_quick: bool = False
-    ) -> tuple[Config, Index, Table]:
+    def _prepare(self, make: Callable[[Config], Config]) -> tuple[Config, Index, Table]:
         before = self.table
         config = self._inputs.settle(make(self.config), before.snapshot)
         index = index_of(config, self.index)
@@ -210,8 +201,6 @@ class Publisher:
             previous=before.snapshot,
             index=index,
         )
-        if is_quick:
-            return config, index, compile_table(self._inputs.signed(snapshot), 0, before)
         snapshot = self._inputs.sign(config, index, snapshot)
         table = compile_table(snapshot, before.generation, before)
         if self._outlet is not None:

@@ -1,12 +1,10 @@
 """Reports the settings that a reload has read, but that take effect only after a restart."""
 
-from collections.abc import Iterator, Mapping
-from typing import Any
-
 from rrdns.config.changes import needs_restart
 from rrdns.service.component import Component
 from rrdns.service.publisher import Publisher
 from rrdns.web.concerns import Concern, Level
+from rrdns.web.feature_status import FeatureStatus
 
 
 class PendingRestart(Component):
@@ -22,11 +20,8 @@ class PendingRestart(Component):
         changed = needs_restart(self._at_startup, self._publisher.config.server)
         return [f"server.{key}" for key in changed]
 
-    def status(self) -> Mapping[str, Any]:
-        """Return the status JSON's key `restart_needed`."""
-        return {"restart_needed": self.keys}
-
-    def concerns(self) -> Iterator[Concern]:
-        """Yield a warning while a restart is needed."""
-        if keys := self.keys:
-            yield Concern(Level.WARNING, f"restart rrdns to apply the change of {', '.join(keys)}")
+    def status(self) -> FeatureStatus:
+        """Return the key `restart_needed`, and a warning while a restart is needed."""
+        keys = self.keys
+        concern = Concern(Level.WARNING, f"restart rrdns to apply the change of {', '.join(keys)}")
+        return FeatureStatus({"restart_needed": keys}, concerns=[concern] if keys else [])

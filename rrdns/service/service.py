@@ -57,7 +57,6 @@ from rrdns.store.history import HistoryFile
 from rrdns.store.lists import ListFiles
 from rrdns.store.overrides import OverrideFile
 from rrdns.store.verdicts import VerdictFile
-from rrdns.web.feature_status import FeatureStatus
 from rrdns.web.view import ReloadResult, View
 
 if TYPE_CHECKING:
@@ -269,7 +268,7 @@ class Service:
         done = await self.reloads.reload(EVERYTHING if accept else ())
         if accept and not done.refused:
             await self.domain_lists.accept_all()
-        warnings = [*done.warnings, *(concern.text for concern in self._restart.concerns())]
+        warnings = [*done.warnings, *(concern.text for concern in self._restart.status().concerns)]
         return replace(done, warnings=warnings, restart_needed=self._restart.keys)
 
     async def override(self, request: OverrideRequest) -> OverrideResult:
@@ -350,11 +349,7 @@ class Service:
     def view(self) -> View:
         """Return a snapshot of the server's current state."""
         publisher, checks = self.publisher, self.checking.checks
-        features = (self._restart, *self.features.components)
-        fields: dict[str, Any] = {}
-        for feature in features:
-            fields |= feature.view_fields()
-        statuses = tuple(map(_status_of, features))
+        statuses = tuple(each.status() for each in (self._restart, *self.features.components))
         sources = {name: state for each in statuses for name, state in each.sources.items()}
         return View(
             config=publisher.config,
@@ -383,13 +378,4 @@ class Service:
             state_files=self.state_files(),
             digest=partial(self.digest.of, publisher.table.snapshot),
             features=statuses,
-            feature_metrics=tuple(family for each in features for family in each.metrics()),
-            **fields,
         )
-
-
-def _status_of(feature: Component) -> FeatureStatus:
-    status = feature.status()
-    if isinstance(status, FeatureStatus):
-        return status
-    return FeatureStatus(status, tuple(feature.concerns()))

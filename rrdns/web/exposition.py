@@ -10,7 +10,7 @@ from prometheus_client.exposition import choose_encoder
 from prometheus_client.registry import Collector
 
 from rrdns.web.metric_family import Scrape
-from rrdns.web.metrics import FAMILIES
+from rrdns.web.metrics import families
 from rrdns.web.view import View, in_rotation, uses
 
 # The number of samples encoded between two yields to the event loop: a few milliseconds of work.
@@ -59,7 +59,7 @@ class Exposition:
         # OpenMetrics) and the family's header from each slice of samples.
         trailer = encode(_Metrics())
         scrape = Scrape(view, uses(view.config), in_rotation(view))
-        for family in (*FAMILIES, *view.feature_metrics):
+        for family in families(view).values():
             header = encode(_Metrics(family.metric(()))).removesuffix(trailer)
             yield header
             rows = iter(family.rows(scrape))

@@ -5,19 +5,20 @@ from dataclasses import dataclass, field
 from typing import Any, Literal, NamedTuple
 
 from rrdns.model.sources import SourceState
+from rrdns.model.targets import Target
 from rrdns.web.concerns import Concern
 
 MetricKind = Literal["counter", "gauge", "info"]
 
 
 class FeatureMetric(NamedTuple):
-    """A metric family with its current samples, each as its label values and its value."""
+    """A metric family; `samples` yields the label values and the value of each sample."""
 
     name: str
     kind: MetricKind
     documentation: str
-    labels: tuple[str, ...]
-    samples: Sequence[tuple[Sequence[str], float]]
+    labels: tuple[str, ...] = ()
+    samples: Callable[[], Iterable[tuple[Sequence[str], float]]] = tuple
 
 
 @dataclass(frozen=True, slots=True)
@@ -25,6 +26,7 @@ class FeatureStatus:
     """The state of a feature at one moment. Other threads read it, so nothing in it may change.
 
     - `keys`: keys to add to `/api/v1/status`.
+    - `node_keys`: returns the keys to add to the entries of a target in `nodes`, or to replace.
     - `concerns`: warnings for `rrdns status` and the status page; `/healthz` ignores them.
     - `metrics`: metric families for `/metrics` and the alert rules.
     - `sources`: the state of the feature's own sources of domains, by name.
@@ -32,6 +34,7 @@ class FeatureStatus:
     """
 
     keys: Mapping[str, Any] = field(default_factory=dict)
+    node_keys: Callable[[Target], Mapping[str, Any]] = lambda _: {}
     concerns: Sequence[Concern] = ()
     metrics: Sequence[FeatureMetric] = ()
     sources: Mapping[str, SourceState] = field(default_factory=dict)

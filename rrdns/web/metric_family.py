@@ -72,7 +72,7 @@ def from_feature(idle: FeatureMetric) -> Family:
 
     def rows(scrape: Scrape) -> Rows:
         reported = (metric for feature in scrape.view.features for metric in feature.metrics)
-        return next((metric for metric in reported if metric.name == idle.name), idle).samples
+        return next((metric for metric in reported if metric.name == idle.name), idle).samples()
 
     return Family(idle.name, idle.kind, idle.documentation, idle.labels, rows)
 

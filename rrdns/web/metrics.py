@@ -31,7 +31,7 @@ from rrdns.web.metric_family import (
 )
 from rrdns.web.source_metrics import SOURCE_FAMILIES
 from rrdns.web.state_files import STATE_FILE_FAMILIES
-from rrdns.web.view import TargetUse, exceptions, is_flapping, selections
+from rrdns.web.view import TargetUse, View, exceptions, is_flapping, selections
 
 # The counters for these failure reasons are exported from the start, with the value 0. The counter
 # for any other reason appears with its first failure.
@@ -274,10 +274,19 @@ FAMILIES: tuple[Family, ...] = (
            ("kind", "result"), lambda scrape: scrape.view.traffic.transfers.items()),
     *map(from_feature, secondaries.metrics()),
     *map(from_feature, peers.metrics()),
-    *cluster.FAMILIES,
+    *map(from_feature, cluster.METRICS),
     *map(from_feature, audit.metrics()),
     *SOURCE_FAMILIES,
     *STATE_FILE_FAMILIES,
     *map(from_feature, dnssec.metrics(dnssec.SignedView())),
     *TLSA_FAMILIES,
 )  # fmt: skip
+
+
+def families(view: View) -> dict[str, Family]:
+    """Return all families by name, with those that exist only while a feature reports them."""
+    by_name = {family.name: family for family in FAMILIES}
+    for feature in view.features:
+        for metric in feature.metrics:
+            by_name.setdefault(metric.name, from_feature(metric))
+    return by_name

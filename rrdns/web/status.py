@@ -4,7 +4,6 @@ from collections.abc import Iterator
 from typing import Any
 
 from rrdns import __version__
-from rrdns.features.cluster import web as cluster_module
 from rrdns.model.hosts import Host, Selection
 from rrdns.model.names import suffix_offsets, to_text
 from rrdns.model.sources import SourceState
@@ -53,7 +52,6 @@ def summary(view: View) -> dict[str, Any]:
         "secondaries": [],
         "other_servers": [],
         "signed_zones": [],
-        **cluster_module.document(view.cluster),
     }
     document["state_files"] = [each._asdict() for each in view.state_files]
     if view.sources:
@@ -120,10 +118,10 @@ def node_entry(view: View, use: TargetUse) -> dict[str, Any]:
     verdict, since = assessment.verdict, view.unix(state.since)
     forced = use.override(view)
     probed = {"state": str(state.verdict), "since": since}
-    together: dict[str, Any] = {}
-    if view.cluster is not None:
-        since = view.cluster.since.get(use.target.key, since)
-        together["votes"] = view.cluster.votes_on(use.target)
+    added = {
+        key: value for each in view.features for key, value in each.node_keys(use.target).items()
+    }
+    since = added.pop("since", since)
     return {
         "node": use.node,
         "role": use.role,
@@ -135,7 +133,7 @@ def node_entry(view: View, use: TargetUse) -> dict[str, Any]:
         "since": since if forced is None else forced[1].since,
         "certificate_invalid_for": sorted(assessment.invalid_for),
         **check_entries(view, use.target),
-        **together,
+        **added,
     }
 
 

@@ -3,11 +3,9 @@
 This module has only frozen data, and pure functions that several pages need.
 """
 
-import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
-from types import MappingProxyType
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import Any, NamedTuple
 
 from rrdns.health.history import History
 from rrdns.health.state import TargetState
@@ -17,14 +15,11 @@ from rrdns.model.settings import Config
 from rrdns.model.snapshot import Snapshot
 from rrdns.model.sources import SourceState
 from rrdns.model.state_files import StateFileProblem
-from rrdns.model.targets import Family, Override, Quorum, Reason, Target, TargetKey, Verdict
+from rrdns.model.targets import Family, Override, Reason, Target, TargetKey
 from rrdns.model.traffic import TrafficCounts
 from rrdns.selection.overrides import Place, override_of
 from rrdns.selection.select import Overrides
 from rrdns.web.feature_status import FeatureStatus
-
-if TYPE_CHECKING:
-    from rrdns.web import metric_family
 
 
 @dataclass(frozen=True, slots=True)
@@ -67,82 +62,6 @@ class ReloadResult:
     restart_needed: Sequence[str] = ()
 
 
-class Cluster(NamedTuple):
-    """The state of this server's cluster; times are unix seconds.
-
-    - `alone_since`: when this server fell back to its own health checks, or None.
-    - `members`: each member's join time, version and quorum, by name.
-    - `votes`: each member's votes, by name.
-    - `since`: when the verdict that the quorum has decided for each target last changed.
-    - `alert_senders`: the members that have a notification channel.
-    - `left`: the missing members, with the time when each left.
-    - `why`: the current etcd error, if any.
-    - `told`: the cluster-wide names of the alerts that any member has sent.
-    """
-
-    name: str
-    connected: bool
-    alone_since: float | None
-    quorum: Quorum
-    members: Mapping[str, tuple[float, str, Quorum]]
-    votes: Mapping[str, Mapping[TargetKey, Verdict]]
-    since: Mapping[TargetKey, float]
-    name_taken: bool
-    alert_senders: frozenset[str] = frozenset()
-    left: Mapping[str, float] = MappingProxyType({})
-    why: str | None = None
-    told: frozenset[str] = frozenset()
-
-    def votes_on(self, target: Target) -> dict[str, str]:
-        """Return each cluster member's vote on the health of a target."""
-        return {
-            name: str(votes[target.key])
-            for name, votes in sorted(self.votes.items())
-            if target.key in votes
-        }
-
-    def troubles(self) -> Iterator[str]:
-        """Yield the cluster's problems, one line each."""
-        why = f": {self.why}" if self.why else ""
-        if self.alone_since is not None:
-            yield (
-                "this server is alone: etcd does not accept its votes, so it has used only its own"
-                f" health checks since {utc(self.alone_since)}{why}"
-            )
-        elif not self.connected:
-            yield f"no connection to etcd; the last votes of the other members still count{why}"
-        if self.name_taken:
-            yield f"another server is also called {self.name}: set cluster.name on one of them"
-        if others := [name for name, each in self.members.items() if each[2] != self.quorum]:
-            yield (
-                f"the quorum is {self.quorum} on this server, but is set differently on"
-                f" {', '.join(sorted(others))}"
-            )
-        for name, since in self.left.items():
-            yield (
-                f"{name} has been missing from the cluster since {utc(since)}: either that server"
-                " is down, or it cannot reach etcd and uses only its own health checks"
-            )
-        if strangers := ", ".join(self._strangers()):
-            yield (
-                f"this server has no health check in common with {strangers}: give"
-                " all servers of a cluster the same configuration, and each cluster its own"
-                " cluster.prefix"
-            )
-
-    def _strangers(self) -> Iterator[str]:
-        """Yield the members that have no health check target in common with this server."""
-        own = self.votes.get(self.name, {}).keys()
-        for name, votes in sorted(self.votes.items()):
-            if own and votes and own.isdisjoint(votes):
-                yield name
-
-
-def utc(unix_seconds: float) -> str:
-    """Format a unix time as readable UTC."""
-    return time.strftime("%Y-%m-%d %H:%M:%S UTC", time.gmtime(unix_seconds))
-
-
 @dataclass(frozen=True)
 class View:
     """The server's state at one moment, built for each request: all that the endpoints show.
@@ -183,14 +102,12 @@ class View:
     saved_overrides: Overrides = field(default_factory=dict)
     history: History = field(default_factory=History)
     sources: Mapping[str, SourceState] = field(default_factory=dict)
-    cluster: Cluster | None = None
     name: str = ""
     leads_before: Mapping[tuple[str, str], int] = field(default_factory=dict)
     blind: bool = False
     digest: Callable[[], str] = str
     state_files: tuple[StateFileProblem, ...] = ()
     features: tuple[FeatureStatus, ...] = ()
-    feature_metrics: tuple["metric_family.Family", ...] = ()
 
     @property
     def healthy(self) -> bool:

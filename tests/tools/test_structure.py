@@ -146,8 +146,6 @@ def _import_graph() -> dict[str, set[str]]:
 
 def test_no_modules_import_each_other_in_a_cycle() -> None:
     graph = _import_graph()
-    graph["web.view"].discard("web.metric_family")
-    graph = {module: imported for module, imported in graph.items() if "prober." not in module}
     # Raises CycleError, which names the modules of a cycle.
     assert set(TopologicalSorter(graph).static_order()) >= graph.keys()
 

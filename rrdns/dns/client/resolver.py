@@ -13,10 +13,10 @@ from typing import Generic, TypeVar
 
 from rrdns.dns.client.exchange import CHECKING_DISABLED, RECURSION_DESIRED, encoded, exchange
 from rrdns.dns.client.replies import Reply, read_reply, records
+from rrdns.model.endpoints import Endpoint
 from rrdns.model.errors import RrdnsError
 from rrdns.model.names import ROOT, Name
 from rrdns.model.rrtypes import AAAA, NOERROR, NS, NXDOMAIN, REFUSED, SERVFAIL, TXT, A
-from rrdns.model.settings import Endpoint
 
 _TIMEOUT_SECONDS = 5.0
 _TRIES = 2

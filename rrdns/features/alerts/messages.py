@@ -23,7 +23,7 @@ from rrdns.features.alerts.templates import written
 from rrdns.web.flow import is_alarming
 from rrdns.web.headline import headline
 from rrdns.web.metric_family import Scrape
-from rrdns.web.metrics import FAMILIES
+from rrdns.web.metrics import families
 from rrdns.web.status import status
 from rrdns.web.view import View, in_rotation, uses
 
@@ -65,7 +65,6 @@ class Conditions:
 
     def __init__(self, rules: Sequence[Rule] = RULES) -> None:
         self._rules = {rule.name: rule for rule in rules}
-        self._families = {family.name: family for family in FAMILIES}
         read = {rule.name: Condition(rule.when) for rule in rules}
         # Skip rules that use metrics from outside rrdns, such as `up`: only Prometheus has those.
         self._conditions = {
@@ -122,10 +121,10 @@ class Conditions:
 
     def _evaluate(self, view: View, known: Collection[Key], instance: str) -> RuleResults:
         scrape = Scrape(view, uses(view.config), in_rotation(view))
-        families = self._families | {family.name: family for family in view.feature_metrics}
+        by_name = families(view)
 
         def samples(metric: str) -> Samples:
-            family = families.get(metric)
+            family = by_name.get(metric)
             if family is None:
                 # The metric belongs to a feature that is not in use.
                 return

@@ -9,6 +9,7 @@ import logging
 import time
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import replace
+from functools import partial
 from itertools import groupby
 from typing import Any
 
@@ -29,6 +30,7 @@ from rrdns.features.alerts.sharing import Sharing, sent_by_this_server
 from rrdns.features.alerts.status import AlertStatus, document
 from rrdns.features.alerts.store import AlertFile, SavedAlerts
 from rrdns.features.cluster import COMPONENT as CLUSTER
+from rrdns.features.cluster.state import Cluster
 from rrdns.model.settings import Config
 from rrdns.service.component import Component
 from rrdns.service.features import Context
@@ -54,9 +56,12 @@ def create(context: Context) -> "Alerts":
         if (cluster := context.features.get(CLUSTER)) is not None:
             cluster.publish_sent_alerts(alerts)
 
-    return Alerts(
-        context.publisher, context.view, lambda: context.state_directory.file(AlertFile), share
-    )
+    def cluster_state() -> Cluster | None:
+        member = context.features.get(CLUSTER)
+        return None if member is None else member.cluster
+
+    open_file = partial(context.state_directory.file, AlertFile)
+    return Alerts(context.publisher, context.view, open_file, share, cluster_state)
 
 
 class Alerts(Component):
@@ -66,6 +71,7 @@ class Alerts(Component):
     - `open_file`: returns the file that records sent alerts, or None to save nothing.
     - `share_sent`: called with the cluster-wide names of the alerts that this server has sent on
       behalf of its cluster.
+    - `cluster`: returns the state of this server's cluster, or None if it is in none.
     """
 
     def __init__(
@@ -74,9 +80,11 @@ class Alerts(Component):
         view: Callable[[], View],
         open_file: Callable[[], AlertFile | None],
         share_sent: Callable[[frozenset[str]], None] = lambda _: None,
+        cluster: Callable[[], Cluster | None] = lambda: None,
     ) -> None:
         self._publisher = publisher
         self._view = view
+        self._cluster = cluster
         self._open_file = open_file
         self._has_started = False
         self._share_sent = share_sent
@@ -193,9 +201,9 @@ class Alerts(Component):
                 _log.exception("event=alerts_failed: please report it")
 
     async def _evaluate(self, conditions: Conditions, passed_seconds: float) -> None:
-        view, before = self._view(), self._alerts
+        view, cluster, before = self._view(), self._cluster(), self._alerts
         now = time.monotonic()
-        if view.cluster is not None and view.cluster.alone_since is not None:
+        if cluster is not None and cluster.alone_since is not None:
             self._returned_at = now
         has_returned = now - self._returned_at < _RETURN_SECONDS
         # With thousands of addresses, an evaluation takes several milliseconds.
@@ -203,13 +211,14 @@ class Alerts(Component):
             _judge,
             conditions,
             view,
+            cluster,
             before,
             passed_seconds,
             self._settings.repeat_seconds,
             has_returned=has_returned,
         )
         self._alerts = change.alerts
-        if view.cluster is not None:
+        if cluster is not None:
             self._share_sent(sent_by_this_server(change.alerts, conditions.is_shared))
         for message in messages:
             for queue in self._queues.values():
@@ -233,6 +242,7 @@ class Alerts(Component):
 def _judge(
     conditions: Conditions,
     view: View,
+    cluster: Cluster | None,
     before: Mapping[Key, Alert],
     passed_seconds: float,
     repeat_seconds: float | None,
@@ -246,7 +256,7 @@ def _judge(
     """
     before = renamed(before, view.name)
     results = conditions.evaluate(view, before)
-    sharing = Sharing(view, conditions.is_shared)
+    sharing = Sharing(view, cluster, conditions.is_shared)
 
     def after_seconds(key: Key) -> float:
         return conditions.after_seconds(key[0]) + sharing.patience_seconds(key)

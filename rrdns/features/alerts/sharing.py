@@ -5,6 +5,7 @@ from dataclasses import replace
 
 from rrdns.features.alerts.lifecycle import TOGETHER_SECONDS, Alert
 from rrdns.features.alerts.model import Key, common_name
+from rrdns.features.cluster.state import Cluster
 from rrdns.web.view import View
 
 # Allowance for members evaluating the rules at slightly different times.
@@ -29,9 +30,11 @@ class Sharing:
     have been paused, and another member may have sent the alert meanwhile.
     """
 
-    def __init__(self, view: View, is_shared: Callable[[str], bool]) -> None:
+    def __init__(
+        self, view: View, cluster: Cluster | None, is_shared: Callable[[str], bool]
+    ) -> None:
         self._is_shared = is_shared
-        self._cluster = cluster = view.cluster
+        self._cluster = cluster
         self._unix_now = view.unix_now
         self._senders: dict[str | None, str | None] = {}
         if cluster is None:
@@ -93,9 +96,9 @@ class Sharing:
         cluster (`has_returned`). Otherwise a peer that is slow to see an alert resolve would
         suppress the notification when that alert fires again.
         """
-        if self._cluster is None or not self._cluster.told:
+        if self._cluster is None or not self._cluster.sent_alerts:
             return alerts
-        sent_by_peers, group = self._cluster.told, f"{self._unix_now:.3f}"
+        sent_by_peers, group = self._cluster.sent_alerts, f"{self._unix_now:.3f}"
         return {
             key: replace(each, told=group, sent_at=self._unix_now)
             if each.told is None

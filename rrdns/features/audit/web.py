@@ -126,7 +126,8 @@ def metrics(report: "Report | None" = None) -> tuple[FeatureMetric, ...]:
         completed = [((), report.completed_at)]
     return (
         FeatureMetric("rrdns_audit_domains", "gauge",
-                      "Filtered domains with a finding in the last audit.", ("code",), counts),
+                      "Filtered domains with a finding in the last audit.",
+                      ("code",), lambda: counts),
         FeatureMetric("rrdns_audit_completed_timestamp_seconds", "gauge",
-                      "When the last audit finished, in unix seconds.", (), completed),
+                      "When the last audit finished, in unix seconds.", (), lambda: completed),
     )  # fmt: skip

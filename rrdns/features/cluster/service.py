@@ -9,12 +9,14 @@ import logging
 import socket
 import time
 from collections.abc import Callable, Mapping, Sequence
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from rrdns import __version__
+from rrdns.features.cluster import web
 from rrdns.features.cluster.model import ClusterSettings
 from rrdns.features.cluster.override_records import Record, implied, record, refreshed
 from rrdns.features.cluster.quorum import pooled
+from rrdns.features.cluster.state import Cluster, utc
 from rrdns.features.cluster.store import NOTHING, SavedOverrides, SharedOverridesFile
 from rrdns.health.isolation import RecoveryStage, RecoveryState, recovery_state
 from rrdns.health.state import TargetState
@@ -28,7 +30,7 @@ from rrdns.service.features import Context
 from rrdns.service.overrides import OperatorOverrides
 from rrdns.service.publisher import Publisher
 from rrdns.store.saver import Saver
-from rrdns.web.view import Cluster, utc
+from rrdns.web.feature_status import FeatureStatus
 
 if TYPE_CHECKING:
     from rrdns.features.cluster.membership import Membership
@@ -93,9 +95,10 @@ class ClusterMember(Component):
         self._join(self._publisher.config.cluster)
         stack.push_async_callback(self._leave)
 
-    def view_fields(self) -> Mapping[str, Any]:
-        """Return the state of the cluster."""
-        return {"cluster": self.cluster}
+    def status(self) -> FeatureStatus:
+        """Return the state of the cluster, and its votes."""
+        cluster = self.cluster
+        return FeatureStatus() if cluster is None else web.status(cluster, self._publisher.config)
 
     def adopt(self, config: Config) -> None:
         """If the cluster settings have changed, leave the old cluster and join the new one."""
@@ -364,5 +367,5 @@ class ClusterMember(Component):
             ),
             left=self._left(_RESTART_SECONDS),
             why=membership.trouble,
-            told=frozenset().union(*membership.pool.told.values()),
+            sent_alerts=frozenset().union(*membership.pool.told.values()),
         )

@@ -1,67 +1,68 @@
 """The cluster's section of the status JSON, and its metrics."""
 
 from collections.abc import Callable
-from typing import Any
+from functools import partial
+from typing import TYPE_CHECKING, Any
 
-from rrdns.web.metric_family import TARGET, Family, Rows, Scrape
-from rrdns.web.view import Cluster
+from rrdns.model.settings import Config
+from rrdns.model.targets import Target
+from rrdns.web.feature_status import FeatureMetric, FeatureStatus
+from rrdns.web.metric_family import TARGET, Rows
+from rrdns.web.view import uses
+
+if TYPE_CHECKING:
+    from rrdns.features.cluster.state import Cluster
 
 
-def document(cluster: Cluster | None) -> dict[str, Any]:
-    """Return the cluster's keys of the status JSON; empty if the server is in no cluster."""
-    if cluster is None:
-        return {}
+def status(cluster: "Cluster", config: Config) -> FeatureStatus:
+    """Return the cluster's part of the status."""
     members = [
         {"name": name, "since": since, "version": version}
         for name, (since, version, _) in sorted(cluster.members.items())
     ]
-    return {
-        "cluster": {
-            "name": cluster.name,
-            "connected": cluster.connected,
-            "alone": cluster.alone_since is not None,
-            "alone_since": cluster.alone_since,
-            "quorum": cluster.quorum,
-            "members": members,
-            "troubles": list(cluster.troubles()),
-        }
+    entry = {
+        "name": cluster.name,
+        "connected": cluster.connected,
+        "alone": cluster.alone_since is not None,
+        "alone_since": cluster.alone_since,
+        "quorum": cluster.quorum,
+        "members": members,
+        "troubles": list(cluster.troubles()),
     }
+    samples: tuple[Callable[[], Rows], ...] = (
+        lambda: [((), cluster.connected and cluster.alone_since is None)],
+        lambda: [((), len(cluster.members))],
+        partial(_votes, cluster, config),
+        partial(_disagreement, cluster, config),
+    )
+    metrics = [idle._replace(samples=each) for idle, each in zip(METRICS, samples, strict=True)]
+    return FeatureStatus({"cluster": entry}, partial(_node_keys, cluster), metrics=metrics)
 
 
-def _cluster_gauge(value: Callable[[Cluster], float]) -> Callable[[Scrape], Rows]:
-    def rows(scrape: Scrape) -> Rows:
-        if scrape.view.cluster is not None:
-            yield (), value(scrape.view.cluster)
-
-    return rows
+def _node_keys(cluster: "Cluster", target: Target) -> dict[str, Any]:
+    since = {"since": cluster.since[target.key]} if target.key in cluster.since else {}
+    return {**since, "votes": cluster.votes_on(target)}
 
 
-def _cluster_votes(scrape: Scrape) -> Rows:
-    if scrape.view.cluster is not None:
-        for use in scrape.uses:
-            cast = list(scrape.view.cluster.votes_on(use.target).values())
-            for vote in ("up", "down"):
-                yield (*use.labels, vote), cast.count(vote)
+def _votes(cluster: "Cluster", config: Config) -> Rows:
+    for use in uses(config):
+        cast = list(cluster.votes_on(use.target).values())
+        for vote in ("up", "down"):
+            yield (*use.labels, vote), cast.count(vote)
 
 
-def _cluster_disagreement(scrape: Scrape) -> Rows:
-    if scrape.view.cluster is not None:
-        from rrdns.features.cluster.quorum import disagreement
+def _disagreement(cluster: "Cluster", config: Config) -> Rows:
+    from rrdns.features.cluster.quorum import disagreement
 
-        ballots = scrape.view.cluster.votes.values()
-        for use in scrape.uses:
-            yield use.labels, disagreement(use.target.key, ballots)
+    for use in uses(config):
+        yield use.labels, disagreement(use.target.key, cluster.votes.values())
 
 
-FAMILIES = (
-    Family("rrdns_cluster_connected", "gauge", "Whether etcd accepts this server's votes.",
-           (), _cluster_gauge(lambda one: one.connected and one.alone_since is None)),
-    Family("rrdns_cluster_members", "gauge", "Live members of the cluster.",
-           (), _cluster_gauge(lambda cluster: len(cluster.members))),
-    Family("rrdns_cluster_votes", "gauge",
-           "Number of cluster members that vote an address up or down.",
-           (*TARGET, "vote"), _cluster_votes),
-    Family("rrdns_cluster_disagreement", "gauge",
-           "1 while some servers see an address up and others see it down.",
-           TARGET, _cluster_disagreement),
+METRICS = (
+    FeatureMetric("rrdns_cluster_connected", "gauge", "Whether etcd accepts this server's votes."),
+    FeatureMetric("rrdns_cluster_members", "gauge", "Live members of the cluster."),
+    FeatureMetric("rrdns_cluster_votes", "gauge",
+        "Number of cluster members that vote an address up or down.", (*TARGET, "vote")),
+    FeatureMetric("rrdns_cluster_disagreement", "gauge",
+        "1 while some servers see an address up and others see it down.", TARGET),
 )  # fmt: skip

@@ -15,8 +15,9 @@ from rrdns.features.delegation.expected import expected
 from rrdns.features.delegation.queries import check_dns, resolvers_of
 from rrdns.features.delegation.report import Report, SkippedCheck, document, line, report_of
 from rrdns.features.delegation.spf import check_spf
+from rrdns.model.endpoints import Endpoint
 from rrdns.model.errors import RrdnsError
-from rrdns.model.settings import Config, Endpoint
+from rrdns.model.settings import Config
 
 _EXIT_CODES = {"ok": 0, "findings": 1, "unchecked": 2}
 

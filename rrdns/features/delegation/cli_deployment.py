@@ -12,10 +12,11 @@ from rrdns.features.delegation.expected import Expected
 from rrdns.features.delegation.report import Code, Finding, PassedCheck, Result, SkippedCheck
 from rrdns.features.peers.drains import is_secondary
 from rrdns.features.peers.protocol import NoReplyError, PeerClient, PeerError
+from rrdns.model.endpoints import Endpoint
 from rrdns.model.errors import RrdnsError, Severity
 from rrdns.model.names import ROOT
 from rrdns.model.rrtypes import SOA
-from rrdns.model.settings import Config, Endpoint
+from rrdns.model.settings import Config
 from rrdns.model.targets import Check, Reason, Target
 from rrdns.prober.certificate_check import probe_hosts
 from rrdns.prober.helo_name import full_host_name

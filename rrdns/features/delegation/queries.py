@@ -28,6 +28,7 @@ from rrdns.features.delegation.zone_servers import (
     parent_of,
     read_referral,
 )
+from rrdns.model.endpoints import Endpoint
 from rrdns.model.names import ROOT, Name
 from rrdns.model.private_addresses import private
 from rrdns.model.rrtypes import (
@@ -42,7 +43,7 @@ from rrdns.model.rrtypes import (
     SOA,
     A,
 )
-from rrdns.model.settings import Config, Endpoint
+from rrdns.model.settings import Config
 
 # Limits the number of sockets that are open at once when many zones are checked.
 _ZONES_AT_ONCE = 8

@@ -3,9 +3,8 @@
 import asyncio
 import logging
 import time
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterator
 from contextlib import AsyncExitStack
-from typing import Any
 
 from rrdns.features.audit.codes import shown
 from rrdns.features.delegation.expected import Expected, expected
@@ -33,7 +32,7 @@ from rrdns.service.publisher import Publisher
 from rrdns.service.state_directory import StateDirectory
 from rrdns.store.saver import Saver
 from rrdns.web.concerns import Concern, Level
-from rrdns.web.metric_family import Family
+from rrdns.web.feature_status import FeatureStatus
 
 _log = logging.getLogger("rrdns.delegation")
 
@@ -158,23 +157,29 @@ class DelegationMonitor(Component):
             return "pending"
         return "ok" if self._is_conclusive() else "unchecked"
 
-    def status(self) -> Mapping[str, Any]:
-        """Return the status JSON's key `delegation`, or nothing if monitoring is off."""
+    def status(self) -> FeatureStatus:
+        """Return the key `delegation`, concerns and metrics; nothing if monitoring is off."""
         if self._task is None:
-            return {}
+            return FeatureStatus()
         unresolved = [each.subject for each in self._active if each.code is Code.MX_UNRESOLVED]
-        return {
-            "delegation": {
-                "state": self._state(),
-                "checked": self._checked_at,
-                "findings": list(map(document, self._active)),
-                "unchecked": list(map(line, self._latest.unchecked)),
-                "unresolved": unresolved,
-                "mx_names": len(self._expected.mx),
-            }
+        entry = {
+            "state": self._state(),
+            "checked": self._checked_at,
+            "findings": list(map(document, self._active)),
+            "unchecked": list(map(line, self._latest.unchecked)),
+            "unresolved": unresolved,
+            "mx_names": len(self._expected.mx),
         }
+        problems = dict.fromkeys((each.subject, str(each.code)) for each in self._active)
+        is_awaited = len(self._awaited) == len(self._expected.zones) > 0
+        metrics = families(
+            tuple(problems), is_conclusive=self._is_conclusive(), is_awaited=is_awaited
+        )
+        return FeatureStatus(
+            {"delegation": entry}, concerns=tuple(self._concerns()), metrics=metrics
+        )
 
-    def concerns(self) -> Iterator[Concern]:
+    def _concerns(self) -> Iterator[Concern]:
         """Yield status lines for the most serious findings, and notes for skipped checks."""
         findings = sorted(self._active, key=lambda each: each.severity is not Severity.ERROR)
         for finding in findings[:_SHOWN_FINDINGS]:
@@ -190,11 +195,3 @@ class DelegationMonitor(Component):
         if self._latest.unchecked:
             first = line(self._latest.unchecked[0])
             yield Concern(Level.OK, f"delegation: could not check: {first}")
-
-    def metrics(self) -> Iterable[Family]:
-        """Return the findings as metrics, unless the monitor is off."""
-        if self._task is None:
-            return ()
-        keys = dict.fromkeys((each.subject, str(each.code)) for each in self._active)
-        is_awaited = len(self._awaited) == len(self._expected.zones) > 0
-        return families(tuple(keys), is_conclusive=self._is_conclusive(), is_awaited=is_awaited)

@@ -1,10 +1,9 @@
 """The metrics of `monitor_delegation`, and its effect on the first line of the status."""
 
 from collections.abc import Mapping, Sequence
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
-if TYPE_CHECKING:
-    from rrdns.web.metric_family import Family
+from rrdns.web.feature_status import FeatureMetric
 
 
 def families(
@@ -12,21 +11,18 @@ def families(
     *,
     is_conclusive: bool = False,
     is_awaited: bool = False,
-) -> tuple["Family", ...]:
+) -> tuple[FeatureMetric, ...]:
     """Return the metric families; each of `problems` is a name and a finding's code."""
-    # Imported late: `rrdns status` needs only `broken_flow`, and must start quickly.
-    from rrdns.web.metric_family import Family
-
     return (
-        Family("rrdns_delegation_problem", "gauge",
-               "1 for each confirmed finding about a zone's delegation or an MX name.",
-               ("name", "code"), lambda _: [(labels, 1) for labels in problems]),
-        Family("rrdns_delegation_checked", "gauge",
-               "Whether the last check of the delegation was conclusive.",
-               (), lambda _: [((), int(is_conclusive))]),
-        Family("rrdns_delegation_awaited", "gauge",
-               "1 before going live: no zone was ever delegated, and mail uses the old records.",
-               (), lambda _: [((), int(is_awaited))]),
+        FeatureMetric("rrdns_delegation_problem", "gauge",
+            "1 for each confirmed finding about a zone's delegation or an MX name.",
+            ("name", "code"), lambda: [(labels, 1) for labels in problems]),
+        FeatureMetric("rrdns_delegation_checked", "gauge",
+            "Whether the last check of the delegation was conclusive.",
+            (), lambda: [((), int(is_conclusive))]),
+        FeatureMetric("rrdns_delegation_awaited", "gauge",
+            "1 before going live: no zone was ever delegated, and mail uses the old records.",
+            (), lambda: [((), int(is_awaited))]),
     )  # fmt: skip
 
 

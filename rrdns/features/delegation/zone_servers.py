@@ -13,9 +13,9 @@ from rrdns.dns.client.direct import query_server
 from rrdns.dns.client.replies import Reply, records
 from rrdns.dns.client.resolver import DnsClient, SharedCache
 from rrdns.features.delegation.observed import Referral
+from rrdns.model.endpoints import Endpoint
 from rrdns.model.names import ROOT, Name, is_below, suffix_offsets
 from rrdns.model.rrtypes import AAAA, CNAME, NOERROR, NS, NXDOMAIN, SOA, A
-from rrdns.model.settings import Endpoint
 
 PORT = 53
 MAX_SERVERS = 4

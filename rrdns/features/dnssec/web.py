@@ -78,17 +78,17 @@ def metrics(signed: SignedView) -> tuple[FeatureMetric, ...]:
     return (
         FeatureMetric("rrdns_dnssec_signature_expiry_timestamp_seconds", "gauge",
             "Earliest expiration of the signatures now served for a zone, in unix seconds.",
-            ("zone",), [((zone["zone"],), zone["expires"]) for zone in signed.zones]),
+            ("zone",), lambda: [((zone["zone"],), zone["expires"]) for zone in signed.zones]),
         FeatureMetric("rrdns_dnssec_parent_ds", "gauge",
             "State of a zone's DS records at its parent; the series of the current state is 1.",
-            ("zone", "state"), list(_parent_ds(signed))),
+            ("zone", "state"), partial(_parent_ds, signed)),
         FeatureMetric("rrdns_dnssec_signatures_total", "counter", "Signatures that were made.",
-            (), [((), signed.signatures)]),
+            (), lambda: [((), signed.signatures)]),
         FeatureMetric("rrdns_dnssec_pending", "gauge",
             "Domains of a signed profile that are not signed yet.",
-            ("profile",), [((name,), count) for name, count in signed.pending.items()]),
+            ("profile",), lambda: [((name,), count) for name, count in signed.pending.items()]),
         FeatureMetric("rrdns_dnssec_failures_total", "counter",
-            "Failures to use a key or to sign a zone.", (), [((), signed.failures)]),
+            "Failures to use a key or to sign a zone.", (), lambda: [((), signed.failures)]),
     )  # fmt: skip
 
 

@@ -15,9 +15,9 @@ from rrdns.features.audit.cli import Resolver
 from rrdns.features.init import plan, text
 from rrdns.features.init.lookup import Lookup
 from rrdns.features.init.model import Survey
+from rrdns.model.endpoints import Endpoint
 from rrdns.model.errors import RrdnsError, UnreadableError
 from rrdns.model.names import Name, to_text
-from rrdns.model.settings import Endpoint
 
 
 def _nameservers(

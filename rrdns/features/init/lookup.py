@@ -16,6 +16,7 @@ from rrdns.features.delegation.zone_servers import (
     parent_of,
 )
 from rrdns.features.init.model import MxHost, NameServer, Record, Survey
+from rrdns.model.endpoints import Endpoint
 from rrdns.model.errors import RrdnsError
 from rrdns.model.names import ROOT, Name, is_below, to_text
 from rrdns.model.rrtypes import (
@@ -32,7 +33,6 @@ from rrdns.model.rrtypes import (
     type_number,
     type_text,
 )
-from rrdns.model.settings import Endpoint
 
 # The usual record sets at or below an MX host name, as prefix and type. DNS cannot list them all.
 _HIDDEN = ((b"", MX), (b"", type_number("CAA")), (b"\x03_25\x04_tcp", TLSA))

@@ -4,8 +4,8 @@ from collections.abc import Iterable, Iterator
 
 from rrdns.features.init import plan
 from rrdns.features.init.model import Survey
+from rrdns.model.endpoints import Endpoint
 from rrdns.model.names import Name, to_text
-from rrdns.model.settings import Endpoint
 
 TTL_SECONDS = 3600
 _ENABLE = "   # CHANGE: enable"

@@ -12,17 +12,22 @@ import time
 from collections.abc import Awaitable, Callable, Collection, Iterable, Mapping
 from contextlib import AsyncExitStack
 from dataclasses import dataclass, field
-from typing import Any, Final
+from typing import TYPE_CHECKING, Final
 
 from rrdns.dns.client.own_addresses import is_this_one
+from rrdns.features.cluster import COMPONENT as CLUSTER
 from rrdns.features.peers.local_drains import LOCK_SECONDS, LocalDrains, override_request
 from rrdns.features.peers.protocol import Message, NoReplyError, PeerClient, PeerError
 from rrdns.model.abridged import abridged
+from rrdns.model.endpoints import Endpoint
 from rrdns.model.errors import RefusedError
-from rrdns.model.settings import Config, Endpoint
+from rrdns.model.settings import Config
 from rrdns.service.features import Context
 from rrdns.service.overrides import name_servers
 from rrdns.web.domains import read_object
+
+if TYPE_CHECKING:
+    from rrdns.features.cluster.service import ClusterMember
 
 # Returns why a server's answers differ from ours for these nodes, or None if they do not.
 Compare = Callable[[Endpoint, Collection[str]], Awaitable[str | None]]
@@ -95,9 +100,9 @@ class Drains:
         return await self._change(request, nodes, is_guarded=action == "drain" and not force)
 
     @property
-    def _cluster(self) -> Any:
+    def _cluster(self) -> "ClusterMember | None":
         """The component of the cluster, or None if this server belongs to none."""
-        member = self._context.features.get("cluster")
+        member = self._context.features.get(CLUSTER)
         return None if member is None or member.cluster is None else member
 
     async def _change(

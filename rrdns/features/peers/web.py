@@ -76,9 +76,9 @@ def metrics(peers: Sequence[PeerStatus] = ()) -> tuple[FeatureMetric, ...]:
     return (
         FeatureMetric("rrdns_other_server_state", "gauge",
             "State of a peer (same, differs or silent); the series of the current state is 1.",
-            ("server", "state"), states),
+            ("server", "state"), lambda: states),
         FeatureMetric("rrdns_other_server_difference", "gauge",
             "1 for each subject on which a peer gives different answers: an address, a key, zones,"
             " hosts or domains.",
-            ("server", "about"), differences),
+            ("server", "about"), lambda: differences),
     )  # fmt: skip

@@ -73,8 +73,9 @@ def metrics(states: Sequence[SecondaryState] = ()) -> tuple[FeatureMetric, ...]:
     ]
     return (
         FeatureMetric("rrdns_notifies_total", "counter",
-            "NOTIFY messages sent to a secondary, by result.", ("secondary", "result"), notifies),
+            "NOTIFY messages sent to a secondary, by result.",
+            ("secondary", "result"), lambda: notifies),
         FeatureMetric("rrdns_secondary_behind", "gauge",
             "Number of zones that may be out of date on a secondary.",
-            ("secondary",), [((_label(state),), state.behind) for state in states]),
+            ("secondary",), lambda: [((_label(state),), state.behind) for state in states]),
     )  # fmt: skip

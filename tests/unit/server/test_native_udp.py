@@ -21,9 +21,10 @@ from support.wire.queries import make_query, opt
 from support.worlds.assessments import Assessed
 from support.worlds.tables import first_address, rcode
 
+from rrdns.model.endpoints import Endpoint
 from rrdns.model.index import targets_of
 from rrdns.model.rrtypes import ANY, NOERROR
-from rrdns.model.settings import Endpoint, Limits
+from rrdns.model.settings import Limits
 from rrdns.selection.snapshot import make_snapshot
 from rrdns.server.implementations import NativeKind
 from rrdns.server.sockets import bind_all

@@ -12,8 +12,8 @@ from rrdns.features import FEATURES, Feature
 from rrdns.service.component import Component
 from rrdns.web.concerns import Concern, Level
 from rrdns.web.exposition import Exposition
+from rrdns.web.feature_status import FeatureMetric, FeatureStatus
 from rrdns.web.headline import others
-from rrdns.web.metric_family import Family
 from rrdns.web.replies import json_reply
 from rrdns.web.status import status
 
@@ -26,13 +26,11 @@ class Example(Component):
         stack.callback(setattr, self, "is_running", False)
 
     def status(self):
-        return {"example": 1}
-
-    def concerns(self):
-        return [Concern(Level.WARNING, "an example")]
-
-    def metrics(self):
-        return [Family("rrdns_example", "gauge", "An example.", (), lambda _: [((), 7)])]
+        return FeatureStatus(
+            {"example": 1},
+            concerns=[Concern(Level.WARNING, "an example")],
+            metrics=[FeatureMetric("rrdns_example", "gauge", "An example.", (), lambda: [((), 7)])],
+        )
 
     def routes(self, view, *, control):
         async def handle(_):
@@ -90,7 +88,7 @@ async def test_a_feature_of_a_reload_reaches_the_pages(stage: Stage, monkeypatch
         assert example.is_running
         document = status(service.view())
         assert document["example"] == 1
-        assert list(others(document)) == example.concerns()
+        assert list(others(document)) == example.status().concerns
         assert b"\nrrdns_example 7.0\n" in b"".join(Exposition().render(service.view(), "")[1])
         assert await get_example() == {"control": True, "ready": True}
     assert not example.is_running

@@ -145,9 +145,8 @@ async def test_a_quick_revision_waits_for_no_thread_and_signs_nothing(config: Co
 
     publisher = Publisher(config, Inputs(sign=sign))
     publisher.begin(Outlet())
-    for is_quick in (False, True):
-        await publisher.revise(make, is_quick=is_quick)
-    assert (makers, signs) == ([False, True], [1])
+    await publisher.revise(make)
+    assert (makers, signs) == ([False], [1])
 
 
 async def test_a_revision_that_fails_changes_nothing(config: Config) -> None:

@@ -25,9 +25,10 @@ from rrdns.features.alerts.messages import Conditions
 from rrdns.features.alerts.model import AlertSettings
 from rrdns.features.alerts.service import Alerts
 from rrdns.features.alerts.store import AlertFile
+from rrdns.features.cluster.state import Cluster
 from rrdns.model.settings import Config
 from rrdns.model.targets import Verdict
-from rrdns.web.view import Cluster, View
+from rrdns.web.view import View
 
 UP, DOWN = Verdict.UP, Verdict.DOWN
 COMMAND = AlertSettings(command=("tell",))
@@ -86,11 +87,13 @@ class Stage:
 
     def __init__(self, directory: Path | None, alerts: AlertSettings = COMMAND) -> None:
         self.view = make_view()
+        self.cluster = None
         self.config = replace(self.view.config, alerts=alerts)
         self.part = Alerts(
             Publisher(self.config),  # type: ignore[arg-type]
             lambda: self.view,
             lambda: None if directory is None else AlertFile(directory),
+            cluster=lambda: self.cluster,
         )
         self.stack = AsyncExitStack()
 
@@ -178,10 +181,11 @@ async def test_an_alert_that_still_fires_is_repeated_daily(told: Told, tmp_path:
 
 async def test_only_the_sender_of_a_cluster_repeats_an_alert(told: Told) -> None:
     async with Stage(None) as stage:
-        stage.view = replace(cluster(), cluster=member("ns1", "ns1", "ns2"))
+        stage.view, stage.cluster = cluster(), member("ns1", "ns1", "ns2")
         await until(lambda: told.messages)
         later = stage.view.unix_now + 86_400
-        stage.view = replace(cluster(), cluster=member("ns1", "ns2", "ns1"), unix_now=later)
+        stage.view = replace(cluster(), unix_now=later)
+        stage.cluster = member("ns1", "ns2", "ns1")
         await until(lambda: {each.sent_at for each in stage.part.state.alerts} == {later})
         assert (len(told.messages), stage.part.state.hooks[0].waiting) == (1, 0)
 
@@ -354,14 +358,14 @@ def member(name: str, *alert_senders: str, alone: bool = False) -> Cluster:
 async def test_in_a_cluster_one_server_sends(told: Told, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(alertsharing, "_OTHER_SECONDS", 0.1)
     async with Stage(None) as stage:
-        stage.view = replace(cluster(), cluster=member("ns1", "ns2", "ns1"))
+        stage.view, stage.cluster = cluster(), member("ns1", "ns2", "ns1")
         await until(lambda: stage.part.state is not None and stage.part.state.alerts)
         # ns2 was responsible for sending the alert. When it leaves, ns1 must not send the alert
         # again.
-        stage.view = replace(cluster(), cluster=member("ns1", "ns1"))
+        stage.view, stage.cluster = cluster(), member("ns1", "ns1")
         await asyncio.sleep(0.2)
         assert told.said == []
-        stage.view = replace(make_view(), cluster=member("ns1", "ns1"))
+        stage.view, stage.cluster = make_view(), member("ns1", "ns1")
         await until(lambda: told.said == [("resolved", NODE)])
 
 
@@ -369,15 +373,14 @@ async def test_an_alert_that_a_peer_sent_is_not_sent_again(told: Told) -> None:
     names: list[frozenset[str]] = []
     async with Stage(None) as stage:
         stage.part._share_sent = names.append
-        stage.view = replace(cluster(), cluster=member("ns1", "ns1", "ns2"))
+        stage.view, stage.cluster = cluster(), member("ns1", "ns1", "ns2")
         await until(lambda: told.said == [("firing", NODE)] and names[-1])
     async with Stage(None) as stage:
         # ns2 has just started, and ns1, which sent the alert, leaves a moment later.
-        stage.view = replace(
-            cluster(), name="other", cluster=member("ns2", "ns1", "ns2")._replace(told=names[-1])
-        )
+        stage.view = replace(cluster(), name="other")
+        stage.cluster = member("ns2", "ns1", "ns2")._replace(sent_alerts=names[-1])
         await until(lambda: stage.part.state is not None and stage.part.state.alerts)
-        stage.view = replace(cluster(), name="other", cluster=member("ns2", "ns2"))
+        stage.cluster = member("ns2", "ns2")
         await asyncio.sleep(0.2)
     assert told.said == [("firing", NODE)]
 
@@ -385,5 +388,5 @@ async def test_an_alert_that_a_peer_sent_is_not_sent_again(told: Told) -> None:
 @pytest.mark.parametrize("seen", [member("ns1", "ns1", "ns2"), member("ns2", "ns1", alone=True)])
 async def test_a_server_sends_if_no_other_does(told: Told, seen: Cluster) -> None:
     async with Stage(None) as stage:
-        stage.view = replace(cluster(), cluster=seen)
+        stage.view, stage.cluster = cluster(), seen
         await until(lambda: told.said == [("firing", NODE)])

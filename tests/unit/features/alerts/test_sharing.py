@@ -7,8 +7,8 @@ from support.worlds.views import UNIX_NOW, make_view
 from rrdns.features.alerts.lifecycle import Alert
 from rrdns.features.alerts.model import Key
 from rrdns.features.alerts.sharing import Sharing, sent_by_this_server
+from rrdns.features.cluster.state import Cluster
 from rrdns.model.targets import Check, TargetKey, Verdict
-from rrdns.web.view import Cluster
 
 HOST: Key = ("RrdnsHostDegraded", frozenset({("host", "mx1")}))
 
@@ -23,7 +23,7 @@ def is_shared(rule: str) -> bool:
 
 def sharing(name: str, votes: dict[str, list[str]], **more: object) -> Sharing:
     """Return a member's `Sharing`; members earlier in `votes` have been running longer."""
-    made = Cluster(
+    cluster = Cluster(
         name=name,
         connected=True,
         alone_since=None,
@@ -37,8 +37,7 @@ def sharing(name: str, votes: dict[str, list[str]], **more: object) -> Sharing:
         name_taken=False,
         alert_senders=frozenset(votes),
     )
-    view = replace(make_view(), cluster=made._replace(**more))
-    return Sharing(view, is_shared)
+    return Sharing(make_view(), cluster._replace(**more), is_shared)
 
 
 def test_a_member_that_checks_an_address_sends_its_alerts() -> None:
@@ -78,6 +77,6 @@ def test_an_alert_that_a_peer_sent_is_marked_as_sent() -> None:
         ("ns1", False, False),
         ("ns1", True, True),
     ):
-        one = sharing(name, votes, told=names)
+        one = sharing(name, votes, sent_alerts=names)
         learned = one.with_those_of_others(alerts, has_returned=has_returned)
         assert [each.told is not None for each in learned.values()] == [known, False]

@@ -9,10 +9,12 @@ from support.worlds.assessments import Assessed
 from support.worlds.views import UNIX_NOW, cluster
 
 from rrdns.cli.tables import render
+from rrdns.features.cluster import web
+from rrdns.features.cluster.state import Cluster
 from rrdns.model.targets import Verdict
 from rrdns.web.status import status, summary
 from rrdns.web.status_page import render as page_of
-from rrdns.web.view import Cluster, View
+from rrdns.web.view import View
 
 MEMBERS = {"ns1": (5.0, "0.2.0", "majority"), "ns2": (6.0, "0.2.0", "majority")}
 
@@ -20,7 +22,7 @@ MEMBERS = {"ns1": (5.0, "0.2.0", "majority"), "ns2": (6.0, "0.2.0", "majority")}
 def _view(**changes: Any) -> View:
     view = cluster()
     keys = list(view.states)
-    made = Cluster(
+    state = Cluster(
         name="ns1",
         connected=True,
         alone_since=None,
@@ -33,7 +35,7 @@ def _view(**changes: Any) -> View:
     return replace(
         view,
         assessments={keys[0]: Assessed.UP, keys[1]: Assessed.PENDING},
-        cluster=made._replace(**changes),
+        features=(web.status(state._replace(**changes), view.config),),
     )
 
 
@@ -77,8 +79,8 @@ def test_cluster_problems_are_reported() -> None:
 
 
 def test_missing_members_and_differing_targets_are_reported() -> None:
-    votes = _view().cluster.votes
-    (key,) = votes["ns1"]
+    key = next(iter(cluster().states))
+    votes = {"ns1": {key: Verdict.DOWN}, "ns2": {key: Verdict.UP}}
     other = {key._replace(address="192.0.2.99"): Verdict.UP}
     view = _view(votes={**votes, "ns3": other, "ns4": {}}, left={"ns5": 1_700_000_000.0})
     assert status(view)["cluster"]["troubles"] == [

@@ -24,13 +24,13 @@ def test_the_table_has_a_row_for_each_difference() -> None:
 
 
 def test_one_state_of_three_is_1() -> None:
-    rows = {labels[1]: value for labels, value in metrics([SILENT])[0].samples}
+    rows = {labels[1]: value for labels, value in metrics([SILENT])[0].samples()}
     assert rows == {"same": 0, "differs": 0, "silent": 1}
 
 
 def test_each_thing_that_differs_has_a_series_of_its_own() -> None:
     others = (SILENT, DIFFERS._replace(about=("192.0.2.11", "domains")))
-    rows = dict(metrics(others)[1].samples)
+    rows = dict(metrics(others)[1].samples())
     assert rows == {("203.0.113.53:53", about): 1 for about in ("192.0.2.11", "domains")}
 
 

@@ -41,7 +41,7 @@ def test_the_page_has_a_table_only_with_secondaries() -> None:
 
 
 def test_results_that_matter_are_there_before_they_happen() -> None:
-    rows = {each.name: each.samples for each in STATUS.metrics}
+    rows = {each.name: each.samples() for each in STATUS.metrics}
     new, known = "[2001:db8::1]:53", "192.0.2.1:53"
     assert rows["rrdns_notifies_total"] == [
         ((new, "ok"), 0), ((new, "timeout"), 0), ((known, "ok"), 4), ((known, "timeout"), 0)
