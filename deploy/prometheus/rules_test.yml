@@ -342,6 +342,11 @@ tests:
         values: 0x20
       - series: rrdns_dns_responses_total{job="rrdns", instance="ns4:9353", proto="udp", rcode="NOERROR"}
         values: 0+60x20
+      # ns5 has not gone live yet.
+      - series: rrdns_dns_outside_responses_total{job="rrdns", instance="ns5:9353"}
+        values: 0x20
+      - series: rrdns_delegation_awaited{job="rrdns", instance="ns5:9353"}
+        values: 1x20
       - series: up{job="rrdns", instance="ns1:9353"}
         values: 1x30 0x20
       - series: up{job="other", instance="web:80"}

@@ -191,6 +191,10 @@ def test_doctor_finds_what_only_a_drain_a_restart_or_a_receiver_would_show(live)
     live.publish(live.records)
     with live.replaced("ns2", "peers.key", "fedcba9876543210fedcba9876543210\n"):
         assert live.findings() == {(f"{SERVERS['ns2']}:53", "peer-secret")}
+    with live.replaced("ns2", "peers.key", "fedcba9876543210fedcba9876543210\n"):
+        # The files agree again, but the second server has not been reloaded.
+        (live.directory / "ns2" / "peers.key").write_text("0123456789abcdef0123456789abcdef\n")
+        assert "[peer-secret]" in live.run("doctor", server="ns2").stdout
     text = (live.directory / "ns1" / "rrdns.yaml").read_text()
     with live.replaced("ns1", "rrdns.yaml", text.replace("http: null", 'http: "127.0.0.1:80"')):
         assert live.findings() == {("server", "restart-needed")}

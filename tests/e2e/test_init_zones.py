@@ -262,9 +262,14 @@ def test_mail_arrives_as_before_or_init_warns(lab, name, tmp_path):
     own = f'listen: ["{NS1}:53", "{NS2}:53"], http: null, control: c.sock, state_directory: null'
     more = f"server: {{{own}}}\nalerts: {{command: [/bin/true]}}\n"
     path.write_text(plan["configuration"] + more)
-    with serving(path, prefix=prefix), lab.published(zone, changed(zone, shape.records, plan)):
+
+    def run(command):
+        return json.loads(rrdns("-c", str(path), command, "--json", prefix=prefix).stdout)
+
+    with lab.published(zone, changed(zone, shape.records, plan)), serving(path, prefix=prefix):
         assert {host: lab.addresses(f"{host}.{zone}") for host in shape.answers} == shape.answers
         assert {lab.deliver(zone) for _ in range(4)} <= shape.answers["mx1"]
-        report = json.loads(rrdns("-c", str(path), "doctor", "--json", prefix=prefix).stdout)
+        report = run("doctor")
+        wait_until(lambda: run("status")["delegation"]["state"] == "ok", 60, "a quiet monitor")
     assert {finding["code"] for finding in report["findings"]} == set(shape.findings), report
     assert report["unchecked"] == []
