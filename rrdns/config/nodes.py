@@ -1,7 +1,8 @@
 """Builds nodes and their health check targets from the configuration."""
 
+import re
 from collections.abc import Mapping, Sequence
-from dataclasses import replace
+from dataclasses import fields, replace
 from typing import Any
 
 from rrdns.config.report import Place, Report
@@ -66,6 +67,34 @@ def _for_node(settings: ProbeSettings, name: str) -> ProbeSettings:
         return settings
     arguments = tuple(each.replace("{node}", name) for each in settings.command.arguments)
     return replace(settings, command=replace(settings.command, arguments=arguments))
+
+
+def _differing_keys(first: Target, second: Target) -> list[str]:
+    """Return the keys of `health` in which two uses of an address differ."""
+    if first == second:
+        return []
+    one, other = (_by_old_defaults(each.settings) for each in (first, second))
+    names = [
+        each.name for each in fields(one) if getattr(one, each.name) != getattr(other, each.name)
+    ]
+    names += ["check_address"] * (first.check_address != second.check_address)
+    return list(dict.fromkeys(re.sub("_seconds$|_ipv[46]$", "", name) for name in names))
+
+
+def _by_old_defaults(settings: ProbeSettings) -> ProbeSettings:
+    """Return the settings with the defaults of earlier releases in place of today's.
+
+    A configuration that spells out an old default in only one of two places was consistent when it
+    was written, and must still load.
+    """
+    transaction, command = settings.transaction, settings.command
+    if settings.banner_timeout_seconds == ProbeSettings().banner_timeout_seconds:
+        settings = replace(settings, banner_timeout_seconds=10.0)
+    if transaction is not None and transaction.is_implicit:
+        settings = replace(settings, transaction=None)
+    if command is not None and command.timeout_seconds == CommandSettings().timeout_seconds:
+        settings = replace(settings, command=replace(command, timeout_seconds=10.0))
+    return settings
 
 
 def _may_greet(helo: str) -> bool:
@@ -144,6 +173,13 @@ class Targets:
                 " digits and hyphens (RFC 5321, section 4.1.2)"
             )
             self.report.warning(self.report.at(*path, "helo"), message)
+        is_turned_off = self.base.transaction is not None and settings.transaction is None
+        if model is not None and is_turned_off and "transaction" not in model.model_fields_set:
+            message = (
+                "`check` turns off the default transaction check: add `transaction: true` to keep"
+                " one, or `transaction: false` to silence this note"
+            )
+            self.report.info(self.report.at(*path, "check"), message)
         if model is not None and model.transaction and settings.transaction:
             self._check_samples((*path, "transaction"), model.transaction, settings.transaction)
         if model is None or settings.check is not Check.RCPT or settings.recipient is not None:
@@ -199,10 +235,10 @@ class Targets:
                 self.report.error(place, f"{address} appears twice: remove one")
                 continue
             first, where = self._first.setdefault(target.key, (target, place))
-            if first != target:
+            if keys := _differing_keys(first, target):
                 message = (
-                    f"{address} port {settings.port} already has different health check settings at"
-                    f" {where}: use the same health settings at both places"
+                    f"{address} port {settings.port} already has different health check settings"
+                    f" ({', '.join(keys)}) at {where}: use the same health settings at both places"
                 )
                 self.report.error(place, message)
             targets.append(first)

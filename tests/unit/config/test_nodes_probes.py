@@ -201,3 +201,46 @@ def test_a_node_can_be_checked_at_other_addresses(tmp_path: Path) -> None:
 def test_addresses_to_check_belong_to_roles(tmp_path: Path, checked: str, said: str) -> None:
     with pytest.raises(ConfigError, match=said):
         written(tmp_path, node=f"{{check_address: {checked}}}")
+
+
+TWO_PLACES = """
+nodes: {filter1: {primary: 192.0.2.11, health: {%s}}}
+zones:
+  example.com:
+    nameservers: {ns1: 198.51.100.53, ns2: 203.0.113.53}
+    hosts: {mx1: {role: primary}, mx2: {addresses: [192.0.2.11], health: {%s}}}
+"""
+
+
+@pytest.mark.parametrize(
+    ("one", "other"),
+    [
+        ("check: ehlo", ""),
+        ("banner_timeout: 10s", ""),
+        ("check: ehlo, banner_timeout: 10s", "fall: 2"),
+        ("command: {run: [/bin/true], timeout: 10s}", "command: [/bin/true]"),
+    ],
+)
+def test_an_old_default_may_be_spelled_out_in_one_of_two_places(tmp_path, one, other):
+    for places in ((one, other), (other, one)):
+        (tmp_path / "rrdns.yaml").write_text(TWO_PLACES % places)
+        assert len(targets_of(load(tmp_path / "rrdns.yaml").config)) == 1
+
+
+@pytest.mark.parametrize(
+    ("health", "notes"),
+    [
+        ("check: starttls", 1),
+        ("check: starttls, transaction: true", 0),
+        ("check: starttls, transaction: false", 0),
+        ("fall: 3", 0),
+    ],
+)
+def test_a_note_says_that_check_turns_the_default_transaction_off(tmp_path, health, notes):
+    (tmp_path / "rrdns.yaml").write_text(f"health: {{{health}}}" + TWO_PLACES % ("rise: 3", ""))
+    problems = load(tmp_path / "rrdns.yaml").problems
+    assert [each.severity for each in problems if "turns off" in each.message] == ["info"] * notes
+
+
+def test_a_command_gets_more_time_than_a_monitoring_plugin_allows_itself():
+    assert CommandSettings().timeout_seconds > 10
