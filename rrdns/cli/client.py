@@ -296,3 +296,11 @@ def _group_of(socket: str) -> str | None:
         return grp.getgrgid(Path(socket).stat().st_gid).gr_name
     except (OSError, KeyError):
         return None
+
+
+def status_if_running(path: str) -> Mapping[str, Any] | None:
+    """Return the status of the local server, for commands that also work without one."""
+    try:
+        return fetch_status(find_server(path, warn=False))
+    except RrdnsError:
+        return None

@@ -76,8 +76,8 @@ def node(
     """Drain nodes, or override their health checks.
 
     `drain` takes a node out of rotation for maintenance, on this server and on all peers.
-    `undrain` puts it back. Both exit 0 only if every server confirmed. Without --force, `drain`
-    refuses to remove the last healthy node of a host.
+    `undrain` puts it back once it has passed all its checks anew. Both exit 0 only if every server
+    confirmed. Without --force, `drain` refuses to remove the last healthy node of a host.
 
     `down` and `up` force a node out of or into rotation, regardless of its health checks. They
     affect only this server (or its cluster). `auto` clears the override.
@@ -104,7 +104,7 @@ def node(
         parts = name.split("/")
         if len(parts) > 2 or not all(parts) or not {".", ".."}.isdisjoint(parts):
             raise RrdnsError(f"{name!r} is neither a node nor NODE/ROLE, such as server1/primary")
-    result = _Result(as_json)
+    result, started = _Result(as_json), time.monotonic()
     for name in names:
         try:
             if state in _DRAINS:
@@ -123,7 +123,7 @@ def node(
         if wait and state == "drain":
             _wait_for_ttl(duration, result)
         elif wait:
-            _wait_until_back(client.find_server(path), names, timeout_seconds, result)
+            _wait_until_back(client.find_server(path), names, started, timeout_seconds, result)
     result.finish()
 
 
@@ -207,9 +207,8 @@ def _wait_for_ttl(duration: str | None, result: _Result) -> None:
 
 
 def _wait_until_back(
-    server: client.Server, names: tuple[str, ...], seconds: float, result: _Result
+    server: client.Server, names: tuple[str, ...], since: float, seconds: float, result: _Result
 ) -> None:
-    since = time.monotonic()
     result.servers.clear()
     for name in names:
         report = node_drain.wait_until_back(server, name, since, since + seconds)
@@ -218,6 +217,8 @@ def _wait_until_back(
             report,
             f"did not confirm within {duration_text(seconds)} that the node is back in rotation",
         )
+        for line in report["warnings"]:
+            result.warn(line)
         if report["ok"]:
             result.say(f"{name}: healthy on all servers")
 

@@ -20,7 +20,7 @@ def request(server: client.Server, action: str, name: str, options: Mapping[str,
 def wait_until_back(server: client.Server, name: str, since: float, until: float) -> Report:
     """Poll until all servers report the node healthy again, and return the last report.
 
-    `since` is the time at which the drain ended. `until` is the deadline for polling. Both are
+    `since` is the time at which the command began. `until` is the deadline for polling. Both are
     values of the monotonic clock.
     """
     while True:

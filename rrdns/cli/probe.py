@@ -3,8 +3,7 @@
 import asyncio
 import ipaddress
 import sys
-from collections.abc import Collection, Mapping
-from dataclasses import replace
+from collections.abc import Mapping, Sequence
 from typing import Any, NamedTuple
 
 import click
@@ -13,20 +12,20 @@ from rrdns.cli import client
 from rrdns.cli.completion import complete_nodes
 from rrdns.cli.options import config_option, json_option, print_json
 from rrdns.config.files.loader import load
-from rrdns.health.state import new_state
 from rrdns.model.errors import RrdnsError
-from rrdns.model.targets import Check, CheckKind, ProbeResult, Reason, Sample, Target
+from rrdns.model.targets import Caution, Check, CheckKind, Memory, ProbeResult, Target
 from rrdns.prober.agent_check import check_agent
 from rrdns.prober.certificate_check import probe_hosts
 from rrdns.prober.command_check import CommandRunner, check_command
 from rrdns.prober.helo_name import full_host_name
 from rrdns.prober.probe import Transcript
-from rrdns.prober.transaction_check import check_transaction
+from rrdns.prober.transaction_check import as_rejecting_all_mail, transact
+from rrdns.web.check_results import result_sentence
 from rrdns.web.targets import ConfiguredTargets, Subject, checked, read_document
+from rrdns.web.words import tested_text
 
 EXIT_FAILED = 1
-
-RefusedSamples = Mapping[str, Collection[Sample]]
+_TARGETS_AT_ONCE = 100
 
 
 class CheckRun(NamedTuple):
@@ -35,6 +34,11 @@ class CheckRun(NamedTuple):
     kind: CheckKind
     result: ProbeResult
     transcript: Transcript
+
+    @property
+    def has_failed(self) -> bool:
+        """Whether the node failed the check, or the fast check did not get through."""
+        return not self.result.ok if self.kind is CheckKind.FAST else self.result.reason.is_failure
 
 
 @click.command()
@@ -47,8 +51,9 @@ def probe(path: str, node: str, as_json: bool) -> None:
 
     NODE is a configured node, or a host with its own addresses. A configured ADDRESS is checked
     with its own settings, and any other ADDRESS with the defaults under `health`. Lines are marked
-    > for sent, < for received and * for remarks. A node that accepts a spam or virus sample fails
-    only if the running server has seen it reject that sample before.
+    > for sent, < for received and * for remarks. A node fails for accepting a sample, or for
+    refusing the control message or the postmaster, only if the running server has seen it do
+    otherwise before.
 
     Exit 0: no check failed, 1: a check failed.
 
@@ -57,10 +62,10 @@ def probe(path: str, node: str, as_json: bool) -> None:
               rrdns probe 192.0.2.11
     """
     subjects = _find(_checked(path), node)
-    transactions = (subject.target.settings.transaction for subject in subjects)
-    refused = _refused_samples(path) if any(each and each.samples for each in transactions) else {}
-    results = list(zip(subjects, asyncio.run(_probe_all(subjects, refused)), strict=True))
-    failed = any(_has_failed(probed) for _, checks in results for probed in checks)
+    targets = [subject.target for subject in subjects]
+    runs = asyncio.run(run_checks(targets, client.status_if_running(path)))
+    results = list(zip(subjects, runs, strict=True))
+    failed = any(probed.has_failed for _, checks in results for probed in checks)
     if as_json:
         print_json({"ok": not failed, "addresses": [_address_entry(*each) for each in results]})
     else:
@@ -79,11 +84,11 @@ def _checked(path: str) -> ConfiguredTargets:
         return checked(load(path, tolerant=True).config)
     except RrdnsError as error:
         try:
-            found = client.fetch(client.find_server(path, warn=False), "/api/v1/targets")
+            document = client.fetch(client.find_server(path, warn=False), "/api/v1/targets")
         except RrdnsError:
             raise error from None
         client.warn_of_file(error)
-        return read_document(found)
+        return read_document(document)
 
 
 def _find(config: ConfiguredTargets, name: str) -> list[Subject]:
@@ -102,41 +107,37 @@ def _find(config: ConfiguredTargets, name: str) -> list[Subject]:
 
 def _find_node(config: ConfiguredTargets, name: str) -> list[Subject]:
     wanted = name.removesuffix(".")
-    found = [subject for subject in config.subjects if subject.node == wanted]
-    if not found:
-        known = ", ".join(config.nodes)
-        raise RrdnsError(f"{config.path} has no node {name!r}; its nodes are: {known}")
-    return found
+    subjects = [subject for subject in config.subjects if subject.node == wanted]
+    if not subjects:
+        nodes = ", ".join(config.nodes)
+        raise RrdnsError(f"{config.path} has no node {name!r}; its nodes are: {nodes}")
+    return subjects
 
 
-def _refused_samples(path: str) -> RefusedSamples:
-    """Return the spam and virus samples that each address has ever rejected.
-
-    Only the running server records these rejections, so the result is empty if it cannot be
-    reached.
-    """
-    try:
-        status = client.fetch(client.find_server(path, warn=False), "/api/v1/status")
-    except RrdnsError:
-        return {}
-    return {
-        node["address"]: [Sample(sample) for sample in node.get("refused_samples", ())]
-        for node in status["nodes"]
-    }
-
-
-async def _probe_all(subjects: list[Subject], refused: RefusedSamples) -> list[list[CheckRun]]:
-    helo, runner = await asyncio.to_thread(full_host_name), CommandRunner()
-    return await asyncio.gather(
-        *(
-            _probe_one(target, helo, runner, refused.get(target.address, ()))
-            for _, _, target in subjects
+async def run_checks(
+    targets: Sequence[Target], status: Mapping[str, Any] | None
+) -> list[list[CheckRun]]:
+    """Run all checks of each target once; `status` has what the running server remembers."""
+    memories = {
+        node["address"]: Memory(
+            refused=frozenset(node.get("refused_samples", ())),
+            control="control" in node.get("accepted_before", ()) or None,
+            postmaster="postmaster" in node.get("accepted_before", ()) or None,
         )
-    )
+        for node in (status["nodes"] if status else ())
+    }
+    helo = await asyncio.to_thread(full_host_name)
+    runner, at_once = CommandRunner(), asyncio.Semaphore(_TARGETS_AT_ONCE)
+
+    async def check(target: Target) -> list[CheckRun]:
+        async with at_once:
+            return await _check(target, helo, runner, memories.get(target.address, Memory()))
+
+    return await asyncio.gather(*map(check, targets))
 
 
-async def _probe_one(
-    target: Target, helo: str | None, runner: CommandRunner, refused: Collection[Sample]
+async def _check(
+    target: Target, helo: str | None, runner: CommandRunner, memory: Memory
 ) -> list[CheckRun]:
     settings = target.settings
     probed = []
@@ -147,23 +148,19 @@ async def _probe_one(
     # As in the server, skip the transaction check if the fast check failed.
     if settings.transaction and all(each.result.ok for each in probed):
         lines = []
-        state = replace(new_state(settings, 0.0), refused_samples=frozenset(refused))
-        outcome = await check_transaction(target, state, helo, transcript=lines)
-        probed.append(CheckRun(CheckKind.TRANSACTION, outcome, lines))
+        result = await transact(target, memory, helo, lines)
+        if result.warning is not None and result.warning.caution is Caution.CONTROL_REJECTED:
+            result = as_rejecting_all_mail(result)
+        probed.append(CheckRun(CheckKind.TRANSACTION, result, lines))
     if settings.agent:
         lines = []
-        outcome = await check_agent(target, lines)
-        probed.append(CheckRun(CheckKind.AGENT, outcome, lines))
+        result = await check_agent(target, lines)
+        probed.append(CheckRun(CheckKind.AGENT, result, lines))
     if settings.command:
         lines = []
-        outcome = await check_command(target, runner, lines)
-        probed.append(CheckRun(CheckKind.COMMAND, outcome, lines))
+        result = await check_command(target, runner, lines)
+        probed.append(CheckRun(CheckKind.COMMAND, result, lines))
     return probed
-
-
-def _has_failed(probed: CheckRun) -> bool:
-    result = probed.result
-    return not result.ok if probed.kind is CheckKind.FAST else result.reason.is_failure
 
 
 def _address_entry(subject: Subject, checks: list[CheckRun]) -> dict[str, Any]:
@@ -181,11 +178,12 @@ def _check_entry(probed: CheckRun) -> dict[str, Any]:
     caution, caution_text = result.warning or (None, "")
     return {
         "check": probed.kind,
-        "ok": not _has_failed(probed),
+        "ok": not probed.has_failed,
         "result": result.reason,
         "phase": result.phase,
         "code": result.code,
         "text": result.text,
+        "tested": list(result.tested),
         "seconds": dict(result.seconds),
         "warning": None if caution is None else {"warning": caution, "text": caution_text},
         "transcript": [
@@ -207,7 +205,9 @@ def _show(subject: Subject, probed: CheckRun) -> None:
         click.echo(f"  {line.seconds * 1000:8.1f} ms {line.direction} {line.text}")
     phases = (f"{phase} {seconds * 1000:.1f} ms" for phase, seconds in result.seconds.items())
     click.echo(f"  phases: {', '.join(phases) or 'none was reached'}")
-    if result.reason is Reason.UNFILTERED:
-        click.echo(f"  failed: {result.text}")
+    if probed.has_failed:
+        click.echo(f"  failed: {result_sentence(probed.kind, result)}")
+    elif result.ok:
+        click.echo(f"  {tested_text(result.tested)}")
     if caution is not None:
         click.echo(f"  warning: {caution}: {caution_text}")

@@ -23,23 +23,31 @@ _FAILURES: Final = {
 }
 
 
-def assess(checks: Checks, *, was_pending: bool) -> Assessment:
-    """Return what the checks show; `state.py` adds load, flap damping and certificates."""
+def assess(checks: Checks, *, was_pending: bool, must_pass: bool) -> Assessment:
+    """Return what the checks show; `state.py` adds load, flap damping and certificates.
+
+    A pending target stays so until every check has a result or one has failed, and as long as one
+    of them `must_pass`.
+    """
     fast = checks.get(CheckKind.FAST, UNCHECKED)
     down = [check for check in checks.values() if check.verdict is Verdict.DOWN]
     results = [check.failure for check in down if check.failure is not None]
-    is_pending = was_pending and not down and any(check.is_awaited for check in checks.values())
+    is_awaited = not down and any(check.is_awaited for check in checks.values())
+    is_pending = was_pending and (must_pass or is_awaited)
     if down:
         verdict = Verdict.DOWN
     elif is_pending or (CheckKind.FAST in checks and fast.verdict is Verdict.UNKNOWN):
         verdict = Verdict.UNKNOWN
     else:
         verdict = Verdict.UP
-    has_result = any(check.last is not None for check in checks.values())
+    if verdict is Verdict.DOWN:
+        is_certain = not fast.is_local and any(check.last for check in checks.values())
+    else:
+        is_certain = bool(checks) and all(check.has_passed for check in checks.values())
     return Assessment(
         verdict,
         failures=frozenset(filter(None, map(_failure, results))),
-        is_certain=verdict is not Verdict.UNKNOWN and has_result and not fast.is_local,
+        is_certain=is_certain,
         is_pending=is_pending,
         is_unchecked=verdict is Verdict.UNKNOWN and fast.is_local,
         is_draining=any(result.reason is Reason.AGENT_DRAIN for result in results),

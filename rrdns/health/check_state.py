@@ -23,6 +23,9 @@ from rrdns.model.targets import (
 # A failed transaction is confirmed after this time, so a filter that restarts faster stays in
 # rotation.
 _CONFIRM_SECONDS: Final = 2.0
+# A transaction that keeps a node out is repeated within this time, so that a short fault is over
+# before its alert is sent.
+_RETRY_SECONDS: Final = 10.0
 # These kinds of failure take a node down without a second probe, because no network glitch can
 # cause them. A stalled transaction has already lasted for a whole timeout, and an accepted spam or
 # virus sample proves that the filter failed.
@@ -37,7 +40,7 @@ class Rules(NamedTuple):
     """How the results of one kind of check count, and when it runs.
 
     - `fall_seconds` and `rise_seconds` are the intervals while a failure or a recovery is being
-      confirmed.
+      confirmed, and `retry_seconds` is the interval while the check keeps the target out of DNS.
     - `keeps_verdict`: a result that cannot tell leaves the verdict in place until it expires.
     """
 
@@ -46,6 +49,7 @@ class Rules(NamedTuple):
     rise: int
     fall_seconds: float
     rise_seconds: float
+    retry_seconds: float
     keeps_verdict: bool = False
 
 
@@ -56,16 +60,16 @@ def rules(kind: CheckKind, settings: ProbeSettings) -> Rules:
     match kind:
         case CheckKind.FAST:
             fast = settings.fast_interval_seconds
-            return Rules(interval, fall, rise, fast, fast, keeps_verdict=True)
+            return Rules(interval, fall, rise, fast, fast, interval, keeps_verdict=True)
         case CheckKind.TRANSACTION:
             # postscreen's deep protocol tests defer a client once, whenever its pass has expired.
-            confirm = min(interval, _CONFIRM_SECONDS)
-            return Rules(interval, max(2, fall), min(2, rise), confirm, soon)
+            confirm, retry = min(interval, _CONFIRM_SECONDS), min(interval, _RETRY_SECONDS)
+            return Rules(interval, max(2, fall), min(2, rise), confirm, soon, retry)
         case CheckKind.AGENT:
             # An agent confirms its own findings.
-            return Rules(interval, 1, 1, soon, soon)
+            return Rules(interval, 1, 1, soon, soon, interval)
         case _:
-            return Rules(interval, fall, rise, soon, soon)
+            return Rules(interval, fall, rise, soon, soon, interval)
 
 
 @dataclass(frozen=True)
@@ -94,6 +98,11 @@ class CheckState:
         return bool(self.successes if self.verdict is Verdict.DOWN else self.failures)
 
     @property
+    def has_passed(self) -> bool:
+        """Whether the check is up by a result of this process that could tell."""
+        return self.verdict is Verdict.UP and self.last is not None and not self.last.cannot_tell
+
+    @property
     def is_local(self) -> bool:
         """Whether this machine could not send the latest probe."""
         return self.last is not None and self.last.reason is Reason.LOCAL
@@ -101,7 +110,7 @@ class CheckState:
     @property
     def is_awaited(self) -> bool:
         """Whether the check has not reached the node yet, or is confirming its first failure."""
-        is_open = self.last is None or self.is_local or self.is_confirming
+        is_open = self.last is None or self.is_local or (self.is_confirming and not self.slowdown)
         return self.verdict is Verdict.UNKNOWN and is_open
 
 
@@ -111,7 +120,8 @@ UNCHECKED: Final = CheckState()
 def after_result(check: CheckState, result: ProbeResult, now: float, rules: Rules) -> CheckState:
     """Return the state of a check after one more result.
 
-    A result that cannot tell never takes a check down, and brings none back.
+    A result that cannot tell never takes a check down, and ends a failure only by disproving it. A
+    rate limit says nothing about the node, so the results on either side of it are consecutive.
     """
     slowdown = next_slowdown(check.slowdown, result, now, rules.interval_seconds)
     # A certificate that is invalid for some hosts affects only those hosts.
@@ -122,9 +132,13 @@ def after_result(check: CheckState, result: ProbeResult, now: float, rules: Rule
         failure = check.failure if has_passed else result
         failure = failure if check.verdict is Verdict.DOWN else None
         check = replace(check, failure=failure, renewed_at=now)
+    elif check.failure is not None and _disproves(result, check.failure):
+        check = UNCHECKED
     elif not rules.keeps_verdict:
-        stays_down = check.failure is not None and not _disproves(result, check.failure)
-        check = replace(check, successes=0, failures=0) if stays_down else UNCHECKED
+        if check.verdict is Verdict.UP:
+            check = replace(check, verdict=Verdict.UNKNOWN)
+        if result.reason is not Reason.RATE_LIMITED:
+            check = replace(check, successes=0, failures=0)
     return replace(check, last=result, last_at=now, slowdown=slowdown)
 
 
@@ -152,8 +166,10 @@ def _disproves(result: ProbeResult, failure: ProbeResult) -> bool:
     """Return whether an inconclusive `result` shows that an earlier `failure` is over.
 
     It does if the node now gives a policy reply (greylisting or 5xx) at the SMTP step that failed,
-    or at a later one.
+    or at a later one. A rate limit shows only that the node accepts connections again.
     """
+    if result.reason is Reason.RATE_LIMITED:
+        return failure.phase == "connect"
     is_policy = result.reason is Reason.GREYLISTED or (result.code or 0) >= 500
     phases = TRANSACTION_PHASES
     if not is_policy or failure.reason is Reason.UNFILTERED or result.phase not in phases:
@@ -161,12 +177,17 @@ def _disproves(result: ProbeResult, failure: ProbeResult) -> bool:
     return failure.phase not in phases[phases.index(result.phase) + 1 :]
 
 
-def pace_seconds(check: CheckState, rules: Rules) -> float:
-    """Return the time from the start of a check's probe to the start of the next, before jitter."""
-    is_limited = check.last is not None and check.last.reason is Reason.RATE_LIMITED
-    if is_limited or not check.is_confirming:
+def pace_seconds(check: CheckState, rules: Rules, *, must_pass: bool) -> float:
+    """Return the time from the start of a check's probe to the start of the next, before jitter.
+
+    `must_pass` means that the target stays out of DNS until the check passes.
+    """
+    if check.last is not None and check.last.reason is Reason.RATE_LIMITED:
         return slowed_seconds(rules.interval_seconds, check.slowdown)
-    return rules.fall_seconds if check.verdict is Verdict.UP else rules.rise_seconds
+    if check.is_confirming:
+        return rules.fall_seconds if check.verdict is Verdict.UP else rules.rise_seconds
+    is_out = must_pass or check.verdict is Verdict.DOWN
+    return slowed_seconds(rules.retry_seconds if is_out else rules.interval_seconds, check.slowdown)
 
 
 def valid_seconds(settings: ProbeSettings) -> float:

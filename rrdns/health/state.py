@@ -24,14 +24,13 @@ from rrdns.health.load import IDLE, Load
 from rrdns.model.assessment import UNASSESSED, Assessment
 from rrdns.model.targets import (
     Caution,
-    Check,
     CheckKind,
     CheckWarning,
     Dane,
+    Memory,
     ProbeResult,
     ProbeSettings,
     Reason,
-    Sample,
     Target,
     TargetKey,
     Verdict,
@@ -44,13 +43,6 @@ _RATE_LIMIT_SECONDS: Final = 90.0
 _FLAP_REASONS: Final = frozenset(
     {Reason.UNREACHABLE, Reason.TIMEOUT, Reason.BUSY, Reason.REJECTED, Reason.PROTOCOL}
 )
-_FAST_STEPS: Final = {
-    Check.TCP: ("tcp",),
-    Check.BANNER: ("tcp", "banner"),
-    Check.EHLO: ("tcp", "banner", "ehlo"),
-    Check.STARTTLS: ("tcp", "banner", "ehlo", "starttls"),
-    Check.RCPT: ("tcp", "banner", "ehlo", "mail", "rcpt"),
-}
 
 
 @dataclass(frozen=True)
@@ -60,19 +52,21 @@ class TargetState:
     - `since` is when the verdict last changed.
     - `checks` has the state of each configured check, the fast one first.
     - `certificates` has a state for each host name, where `verify` or `dane: require` applies.
-    - `refused_samples` are the test messages that the target has ever refused.
+    - `memory` is what earlier transactions have shown.
     - `override` is the state that an operator has forced, and `override_at` when that last changed.
+    - `must_pass` are the checks that were up before or during a drain, and have not passed since.
     """
 
     since: float
     assessment: Assessment = UNASSESSED
     checks: Checks = field(default_factory=dict)
     certificates: Mapping[str, CheckState] = field(default_factory=dict)
-    refused_samples: frozenset[Sample] = frozenset()
+    memory: Memory = field(default_factory=Memory)
     flaps: Flaps = STEADY
     load: Load = IDLE
     override: Verdict | None = None
     override_at: float = float("-inf")
+    must_pass: frozenset[CheckKind] = frozenset()
 
     @property
     def verdict(self) -> Verdict:
@@ -90,9 +84,26 @@ class TargetState:
         return {kind: each for kind, each in self.checks.items() if each.verdict is Verdict.DOWN}
 
     @property
+    def is_drained(self) -> bool:
+        """Whether an operator or the node's agent has taken the target out of DNS."""
+        return self.override is Verdict.DOWN or self.assessment.is_draining
+
+    @property
+    def owed(self) -> frozenset[CheckKind]:
+        """The checks that keep the target out of DNS after a drain, until they pass."""
+        return frozenset() if self.is_drained else self.must_pass
+
+    @property
     def awaited(self) -> list[CheckKind]:
-        """The checks whose first verdict is still to come."""
-        return [kind for kind, check in self.checks.items() if check.is_awaited]
+        """The checks that are owed, or whose first verdict is still to come."""
+        return [kind for kind, each in self.checks.items() if each.is_awaited or kind in self.owed]
+
+    @property
+    def tested(self) -> list[str]:
+        """The SMTP steps, test messages and further checks that the latest results prove."""
+        checks = self.checks.values() if self.fast.verdict is not Verdict.DOWN else ()
+        results = (each.last for each in checks if each.verdict is Verdict.UP and each.last)
+        return list(dict.fromkeys(step for result in results for step in result.tested))
 
     @property
     def is_doubted(self) -> bool:
@@ -116,9 +127,14 @@ def step(
 ) -> TargetState:
     """Return the state after one more result of one of the target's checks."""
     check = after_result(state.checks[kind], result, now, rules(kind, settings))
-    refused = state.refused_samples.union(result.refused)
-    state = replace(state, checks={**state.checks, kind: check}, refused_samples=refused)
-    assessment = assess(state.checks, was_pending=state.assessment.is_pending)
+    before, checks = state, {**state.checks, kind: check}
+    state = replace(state, checks=checks, memory=result.memory or state.memory)
+    if check.verdict is Verdict.UP and kind in state.owed:
+        state = replace(state, must_pass=state.must_pass - {kind})
+    state = assessed(state, now, settings)
+    assessment = state.assessment
+    if assessment.verdict is Verdict.DOWN and before.verdict is not Verdict.DOWN:
+        state = replace(state, memory=_asking_again(state.memory))
     if kind is CheckKind.FAST:
         was_up = assessment.verdict is Verdict.UP
         state = replace(
@@ -133,7 +149,38 @@ def step(
         is_down, has_failed = assessment.verdict is Verdict.DOWN, result.reason in _FLAP_REASONS
         seen = Observation(is_down, has_failed, state.fast.failures > 0)
         flaps = damping.observe(state.flaps, seen, now, settings)
-    return assessed(replace(state, flaps=flaps), now, settings)
+    return assessed(_through_drain(before, replace(state, flaps=flaps)), now, settings)
+
+
+def _through_drain(before: TargetState, state: TargetState) -> TargetState:
+    """Note during a drain which checks can tell; at its end, discard what they have shown.
+
+    The node was probably restarted or changed, so it is pending until all checks have run anew. A
+    check that could not tell before either only needs a result.
+    """
+    if state.is_drained:
+        working = (
+            kind
+            for kind, check in state.checks.items()
+            if check.verdict is Verdict.UP and check.slowdown is None
+        )
+        return replace(state, must_pass=state.must_pass.union(working))
+    if not before.is_drained:
+        return state
+    if state.fast.is_local:
+        # This server can prove nothing, and its own trouble never keeps a node out.
+        return replace(state, must_pass=frozenset())
+    checks = {
+        kind: replace(check, successes=0) if kind in state.failed else UNCHECKED
+        for kind, check in state.checks.items()
+    }
+    assessment = state.assessment._replace(is_pending=True)
+    return replace(state, checks=checks, assessment=assessment, memory=_asking_again(state.memory))
+
+
+def _asking_again(memory: Memory) -> Memory:
+    """Return the memory without the reasons not to ask for the postmaster."""
+    return Memory(memory.refused, memory.accepted, memory.control, memory.postmaster or None)
 
 
 def _certificates(
@@ -159,7 +206,8 @@ def _certificates(
 
 def assessed(state: TargetState, now: float, settings: ProbeSettings) -> TargetState:
     """Return the state with its assessment brought up to date."""
-    assessment = assess(state.checks, was_pending=state.assessment.is_pending)
+    was_pending = state.assessment.is_pending
+    assessment = assess(state.checks, was_pending=was_pending, must_pass=bool(state.owed))
     has_other_faults = any(
         kind is not CheckKind.FAST and check.failure and check.failure.reason != Reason.AGENT_DRAIN
         for kind, check in state.checks.items()
@@ -183,25 +231,9 @@ def next_seconds(state: TargetState, kind: CheckKind, settings: ProbeSettings) -
     check = state.checks[kind]
     certificates = state.certificates.values() if kind is CheckKind.FAST else ()
     confirming = (each for each in certificates if each.is_confirming and not check.slowdown)
-    return pace_seconds(next(confirming, check), rules(kind, settings))
-
-
-def tested(state: TargetState, settings: ProbeSettings) -> list[str]:
-    """Return the SMTP steps, test messages and further checks that a target has passed."""
-    steps: list[str] = []
-    for kind, check in state.checks.items() if state.fast.verdict is not Verdict.DOWN else ():
-        if check.verdict is not Verdict.UP or check.last_at is None:
-            continue
-        if kind is CheckKind.FAST:
-            steps += _FAST_STEPS[settings.check]
-        elif kind is CheckKind.TRANSACTION:
-            steps += (*_FAST_STEPS[Check.EHLO], "mail")
-            if settings.transaction and settings.transaction.recipient:
-                steps.append("rcpt")
-            steps += map(str, check.last.refused if check.last else ())
-        else:
-            steps.append(str(kind))
-    return list(dict.fromkeys(steps))
+    return pace_seconds(
+        next(confirming, check), rules(kind, settings), must_pass=kind in state.owed
+    )
 
 
 # --- changes that do not come from a check result -------------------------------------------------
@@ -209,7 +241,6 @@ def tested(state: TargetState, settings: ProbeSettings) -> list[str]:
 
 def new_state(settings: ProbeSettings, now: float, *, is_pending: bool = False) -> TargetState:
     """Return the initial state of a target; one that a reload adds `is_pending`."""
-    is_pending = is_pending and settings.check is not Check.NONE
     return configured(TargetState(now, Assessment(is_pending=is_pending)), settings, now)
 
 
@@ -217,7 +248,12 @@ def configured(state: TargetState, settings: ProbeSettings, now: float) -> Targe
     """Adapt a target's state to new settings: add or drop checks, drop unused samples."""
     checks = {kind: state.checks.get(kind, UNCHECKED) for kind in settings.intervals}
     samples = settings.transaction.samples if settings.transaction else ()
-    state = replace(state, checks=checks, refused_samples=state.refused_samples & set(samples))
+    memory = state.memory._replace(
+        refused=state.memory.refused.intersection(samples),
+        control=state.memory.control if samples else None,
+    )
+    must_pass = state.must_pass.intersection(checks)
+    state = replace(state, checks=checks, memory=memory, must_pass=must_pass)
     return assessed(state, now, settings)
 
 
@@ -230,8 +266,8 @@ def carried_over(
 ) -> dict[TargetKey, TargetState]:
     """Return the states of `targets`, given those from before a reload or a restart.
 
-    Changing the port or the check changes a target's key. The new target inherits a verdict of down
-    and the refused samples, so that a dead node does not return to DNS.
+    Changing the port or the check changes a target's key. The new target inherits the memory and a
+    verdict of down, so that a dead node does not return to DNS, and a working one does not leave.
     """
     wanted = {target.key: target.settings for target in targets}
     replaced = {
@@ -243,7 +279,8 @@ def carried_over(
     for key, settings in wanted.items():
         state = states.get(key) or new_state(settings, now, is_pending=is_reload)
         if key not in states and (old := replaced.get(key.address)):
-            state = replace(state, refused_samples=old.refused_samples)
+            state = new_state(settings, now, is_pending=old.assessment.is_pending)
+            state = replace(state, memory=old.memory)
             if old.verdict is Verdict.DOWN:
                 fast = replace(old.fast, successes=0, renewed_at=now)
                 state = replace(old, checks={**old.checks, CheckKind.FAST: fast}, certificates={})
@@ -265,7 +302,8 @@ def overridden(
     state: TargetState, override: Verdict | None, now: float, settings: ProbeSettings
 ) -> TargetState:
     """Return the state after an operator has set or lifted an override; it ends flap damping."""
-    return assessed(replace(state, override=override, override_at=now, flaps=STEADY), now, settings)
+    after = replace(state, override=override, override_at=now, flaps=STEADY)
+    return assessed(_through_drain(state, after), now, settings)
 
 
 def with_fast(state: TargetState, fast: CheckState) -> TargetState:

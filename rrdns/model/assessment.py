@@ -40,7 +40,8 @@ class Assessment(NamedTuple):
     - `failures` has an entry for each kind of failure that this server's checks show. It may be
       empty for a target that is down by its agent's drain, by a cluster's vote, or from before a
       restart.
-    - `is_certain`: the verdict rests on this server's current results, so it may vote with it.
+    - `is_certain`: this server's current results prove the verdict, so it may vote with it. For UP,
+      every check must have passed: one that cannot tell is no pass.
     - `is_pending`: it must pass its checks before it gets mail, unless no other address is healthy.
     - `is_unchecked`: it has no verdict, because this machine cannot send its health checks.
     - `is_draining`: its agent asks for a drain.

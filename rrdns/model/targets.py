@@ -85,11 +85,15 @@ class Sample(StrEnum):
     EICAR = "eicar"
 
 
+# The name of the harmless test message that is sent beside the samples.
+CONTROL: Final = "control"
+
+
 @dataclass(frozen=True, slots=True)
 class TransactionSettings:
     """The transaction check; `timeout_seconds` is for each reply.
 
-    `is_implicit`: the check is on by default, not configured, so only a 4xx to MAIL FROM fails it.
+    `is_implicit`: the check is on by default, not configured, so only a 4xx reply fails it.
     """
 
     interval_seconds: float = 30.0
@@ -116,7 +120,8 @@ class CommandSettings:
 
     arguments: tuple[str, ...] = ()
     interval_seconds: float | None = None
-    timeout_seconds: float = 10.0
+    # Longer than the 10 s after which a monitoring plugin usually reports its own timeout.
+    timeout_seconds: float = 15.0
 
 
 @dataclass(frozen=True, slots=True)
@@ -268,11 +273,39 @@ class Caution(StrEnum):
     INCONCLUSIVE = "inconclusive"
 
 
+# A check that has one of these warnings has passed nevertheless.
+_PASSES: Final = frozenset({Caution.SLOW, Caution.COMMAND_WARNING})
+
+
 class CheckWarning(NamedTuple):
     """A health check problem that does not remove the target from DNS."""
 
     caution: Caution
     text: str
+
+
+class Memory(NamedTuple):
+    """What earlier transactions have shown about a target.
+
+    - `refused` are the samples that it has ever refused, `accepted` those that it took last time.
+    - `control` is True once it has accepted the control message, False if it has only refused it.
+    - `postmaster` is True if it has accepted that recipient, False if it has answered 5xx.
+    - The other fields hold the warning, the pause (monotonic seconds) and the count of the times
+      that it has deferred that recipient without failing the check.
+    """
+
+    refused: frozenset[str] = frozenset()
+    accepted: frozenset[str] = frozenset()
+    control: bool | None = None
+    postmaster: bool | None = None
+    postmaster_warning: CheckWarning | None = None
+    postmaster_paused_until: float = float("-inf")
+    postmaster_deferrals: int = 0
+
+    @property
+    def accepted_before(self) -> list[str]:
+        """Which of "control" and "postmaster" the target has accepted."""
+        return [name for name in (CONTROL, "postmaster") if getattr(self, name)]
 
 
 @dataclass(frozen=True, slots=True)
@@ -302,7 +335,8 @@ class ProbeResult:
     - `tlsa` lists each host whose TLSA records were compared, with the records that matched.
     - `verified` lists each host name that `verify` covers, and whether its certificate is valid
       (None if that was not determined).
-    - `refused` and `accepted` are the test messages of a transaction check, by outcome.
+    - `tested` lists the SMTP steps, test messages or other checks that the result proves.
+    - `memory` replaces the target's memory, if the transaction has added to it.
     """
 
     reason: Reason
@@ -313,14 +347,21 @@ class ProbeResult:
     tls: TlsSession | None = None
     tlsa: tuple[TlsaRecords, ...] = ()
     verified: tuple[tuple[str, bool | None], ...] = ()
-    refused: tuple[Sample, ...] = ()
-    accepted: tuple[Sample, ...] = ()
     warning: CheckWarning | None = None
+    tested: tuple[str, ...] = ()
+    memory: Memory | None = None
 
     @property
     def ok(self) -> bool:
         """Whether the target passed."""
         return self.reason is Reason.OK
+
+    @property
+    def cannot_tell(self) -> bool:
+        """Whether the probe neither failed nor proved all that its check is configured to test."""
+        if self.ok:
+            return self.warning is not None and self.warning.caution not in _PASSES
+        return not self.reason.is_failure
 
     @property
     def is_unfit(self) -> bool:

@@ -88,7 +88,11 @@ def parse_reply(line: str) -> ProbeResult:
     else:
         word = operational or administrative
         reason = Reason.OK if word else Reason.INCONCLUSIVE
-    return ProbeResult(reason, text=printable(comment.strip() or word, _MAX_REASON_CHARACTERS))
+    text = printable(comment.strip() or word, _MAX_REASON_CHARACTERS)
+    # rrdns-agent sends no state, and this reason, if it cannot see the queue.
+    is_blind = reason is Reason.INCONCLUSIVE and text.startswith("cannot tell")
+    warning = CheckWarning(Caution.INCONCLUSIVE, text) if is_blind else None
+    return ProbeResult(reason, text=text, warning=warning, tested=("agent",))
 
 
 def _last_of(words: list[str], choices: tuple[str, ...]) -> str:

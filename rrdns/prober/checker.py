@@ -53,6 +53,8 @@ class Checker:
 
     def _take(self, request: Request) -> None:
         match request:
+            case ProbeNow(target, all_checks=True):
+                self._scheduler.check_anew(target)
             case ProbeNow(target):
                 self._scheduler.probe_now(target)
             case Overridden(overrides, at):

@@ -12,7 +12,7 @@ import signal
 import time
 from collections.abc import Mapping, Sequence
 from contextlib import ExitStack, suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Final
 
 from rrdns.model.targets import Caution, CheckWarning, ProbeResult, Reason, Target
@@ -69,7 +69,8 @@ async def check_command(
         ]
     reason, caution = _EXIT_CODES.get(ended.exit_code, (Reason.INCONCLUSIVE, Caution.INCONCLUSIVE))
     warning = None if caution is None else CheckWarning(caution, ended.reason)
-    return ProbeResult(reason, text=ended.reason, seconds={"command": seconds}, warning=warning)
+    result = ProbeResult(reason, text=ended.reason, seconds={"command": seconds})
+    return replace(result, warning=warning, tested=("command",))
 
 
 def expand_arguments(command: Sequence[str], values: Mapping[str, str]) -> list[str]:

@@ -43,9 +43,10 @@ class Watch:
 
 @dataclass(frozen=True, slots=True)
 class ProbeNow:
-    """The server's request: check this target now, because another server saw it fail."""
+    """The server's request: run this target's fast check, or all of its checks, now."""
 
     target: TargetKey
+    all_checks: bool = False
 
 
 @dataclass(frozen=True, slots=True)

@@ -36,6 +36,13 @@ _MAX_TRANSCRIPT_LINES: Final = 200
 # These errors, and ConnectionError, come from the peer or a router near it. Any other error counts
 # as local, so that an unexplained error never marks a target down.
 _FAR_ERRORS: Final = frozenset({errno.EHOSTUNREACH, errno.EHOSTDOWN, errno.ENOPROTOOPT})
+_STEPS: Final = {
+    Check.TCP: ("tcp",),
+    Check.BANNER: ("tcp", "banner"),
+    Check.EHLO: ("tcp", "banner", "ehlo"),
+    Check.STARTTLS: ("tcp", "banner", "ehlo", "starttls"),
+    Check.RCPT: ("tcp", "banner", "ehlo", "mail", "rcpt"),
+}
 
 
 class TranscriptLine(NamedTuple):
@@ -267,7 +274,10 @@ class _Probe:
     def _judge(self, result: ProbeResult) -> None:
         self._lap()
         self._learn_session()
-        self._result = replace(result, seconds=dict(self._seconds), tls=self._session)
+        tested = _STEPS[self._settings.check] if result.ok else ()
+        self._result = replace(
+            result, seconds=dict(self._seconds), tls=self._session, tested=tested
+        )
         if self._on_verdict is not None:
             self._on_verdict(self._result)
 

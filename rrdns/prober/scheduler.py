@@ -189,6 +189,10 @@ class Scheduler:
             watched = self._watched[key]
             self._enter(watched, overridden(watched.state, override, at, watched.target.settings))
 
+    def check_anew(self, key: TargetKey) -> None:
+        """Run all of a target's checks now, and discard the probes that are under way."""
+        self._start(self._watched[key], self._clock(), urgent=True)
+
     def probe_now(self, key: TargetKey) -> None:
         """Probe a target now, because another server saw it fail.
 
@@ -334,6 +338,8 @@ class Scheduler:
     def _enter(self, watched: WatchedTarget, state: TargetState) -> None:
         """Store a target's new state, and report what has changed."""
         before, watched.state = watched.state, state
+        if before.is_drained and not state.is_drained:
+            self.check_anew(watched.target.key)
         # Cluster peers need a first failure, and the server's start waits for first results.
         old, new = ((each.assessment, each.is_doubted, each.awaited) for each in (before, state))
         if new != old:

@@ -140,9 +140,9 @@ class Supervisor:
             self._reports.send(Overridden({key: overrides.get(key) for key in states}, now))
             self._enter(states)
 
-    def probe_now(self, target: TargetKey) -> None:
-        """Ask the checker to probe a target immediately."""
-        self._reports.send(ProbeNow(target))
+    def probe_now(self, target: TargetKey, *, all_checks: bool = False) -> None:
+        """Ask the checker to run a target's fast check, or all of its checks, immediately."""
+        self._reports.send(ProbeNow(target, all_checks))
 
     async def first_round(self, limit_seconds: float) -> None:
         """Wait until every target has a verdict, or for `limit_seconds` at most."""
@@ -238,8 +238,8 @@ class Supervisor:
         has_changed = False
         for key, state in states.items():
             before, self.states[key] = self.states[key], state
-            # A first refusal of a sample is saved at once, so that it survives a crash.
-            has_changed |= state.refused_samples != before.refused_samples
+            # What a transaction has taught is saved at once, so that it survives a crash.
+            has_changed |= state.memory != before.memory
             if state.assessment != before.assessment:
                 self._assessments[key] = state.assessment
                 has_changed = True

@@ -17,8 +17,13 @@ _RATE_LIMIT: Final = re.compile(
     r"|\b(?:sender|sending|client|connection|message|recipient) rate\b",
     re.IGNORECASE,
 )
-# postgrey and its relatives (4.2.0 also with a custom text), and greylistd.
-_GREYLISTING: Final = re.compile(r"gr[ae]y.?list|^4\.2\.0 |not yet authorized", re.IGNORECASE)
+_GREYLISTING: Final = re.compile(
+    # postgrey and its relatives (4.2.0 also with a custom text), and greylistd.
+    r"gr[ae]y.?list|^4\.2\.0 |not yet authorized"
+    # The policy services of Proxmox Mail Gateway and iRedMail.
+    r"|Service is unavailable \(try later\)|Intentional policy rejection",
+    re.IGNORECASE,
+)
 
 
 def is_rate_limit(code: int, text: str) -> bool:

@@ -11,6 +11,8 @@ from rrdns.smtp.dialogue import Dialogue, Event, Send
 from rrdns.smtp.refusals import is_greylisting
 from rrdns.smtp.steps import TO_MAIL, TO_MESSAGE, TO_RCPT, Step
 
+# The one recipient that every server must accept without a domain (RFC 5321, section 4.1.1.3).
+POSTMASTER: Final = "postmaster"
 # Postfix demands TLS with 530 (RFC 3207, section 4). Exim's ACLs send 550 with a text.
 _TLS_REQUIRED_CODE: Final = 530
 _TLS_REQUIRED_TEXT: Final = re.compile(r"TLS\b|encrypt", re.IGNORECASE)
@@ -51,7 +53,11 @@ class TransactionDialogue(Dialogue):
     def _needs_tls(self, code: int, text: str) -> bool:
         if code < 400 or code == 421 or self._has_tried_tls or not self._offers_tls:
             return False
+        if self._recipient == POSTMASTER and self._step is Step.RCPT:
+            # The default check must not put a rejection into the node's log on every run.
+            return False
         if code == _TLS_REQUIRED_CODE or _TLS_REQUIRED_TEXT.search(text) is not None:
             return True
         # Exim's `require encrypted` gives no reason, so try TLS before the refusal fails the check.
-        return code >= 500 and bool(self._recipient) and not text.startswith(_BAD_ADDRESS)
+        has_recipient = self._recipient not in ("", POSTMASTER)
+        return code >= 500 and has_recipient and not text.startswith(_BAD_ADDRESS)

@@ -8,7 +8,16 @@ from typing import Any
 from rrdns.health.check_state import CheckState
 from rrdns.health.state import TargetState
 from rrdns.model.assessment import Assessment
-from rrdns.model.targets import Check, CheckKind, ProbeResult, Reason, Sample, TargetKey, Verdict
+from rrdns.model.targets import (
+    Check,
+    CheckKind,
+    Memory,
+    ProbeResult,
+    Reason,
+    Sample,
+    TargetKey,
+    Verdict,
+)
 from rrdns.store.json_files import restored, write_json
 
 EXPIRY_SECONDS = 300.0
@@ -35,15 +44,15 @@ class VerdictFile:
             for key, state in states.items()
             if state.verdict is not Verdict.UNKNOWN and (probed_at := _probed_at(state)) is not None
         ]
-        refusals = [
-            {**_key_entry(key), "samples": sorted(state.refused_samples)}
+        memories = [
+            {**_key_entry(key), "samples": sorted(memory.refused), **_acceptances(memory)}
             for key, state in states.items()
-            if state.refused_samples
+            if (memory := state.memory).refused or _acceptances(memory)
         ]
-        write_json(self.path, {"targets": targets, "refused_samples": refusals})
+        write_json(self.path, {"targets": targets, "refused_samples": memories})
 
     def restore(self, monotonic_now: float, unix_now: float) -> dict[TargetKey, TargetState]:
-        """Return the verdicts that are at most five minutes old, and all refused samples.
+        """Return the verdicts that are at most five minutes old, and each target's memory.
 
         Restored verdicts keep the time of their last probe, and expire like any other verdict.
         """
@@ -56,11 +65,21 @@ class VerdictFile:
             }
             for entry in document.get("refused_samples", ()):
                 state = states.get(_key(entry)) or TargetState(monotonic_now)
-                samples = frozenset(map(Sample, entry["samples"]))
-                states[_key(entry)] = replace(state, refused_samples=samples)
+                memory = Memory(
+                    refused=frozenset(map(Sample, entry["samples"])),
+                    control=None if entry.get("control") is None else bool(entry["control"]),
+                    postmaster=bool(entry.get("postmaster")) or None,
+                )
+                states[_key(entry)] = replace(state, memory=memory)
             return states
 
         return restored(self.path, make) or {}
+
+
+def _acceptances(memory: Memory) -> Entry:
+    # A rejection of the postmaster is not saved: after a restart, the node is asked again.
+    answers = {"control": memory.control, "postmaster": memory.postmaster or None}
+    return {key: answer for key, answer in answers.items() if answer is not None}
 
 
 def _probed_at(state: TargetState) -> float | None:

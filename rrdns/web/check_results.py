@@ -3,10 +3,11 @@
 from collections.abc import Iterator
 from typing import Any
 
-from rrdns.health.state import TargetState, tested
+from rrdns.health.state import TargetState
 from rrdns.model.targets import CheckKind, ProbeResult, Target, TlsSession, Verdict
 from rrdns.web.metric_family import TARGET, Family, Rows, Scrape
 from rrdns.web.view import TargetUse, View
+from rrdns.web.words import result_text, warning_text
 
 
 def check_entries(view: View, target: Target) -> dict[str, Any]:
@@ -27,13 +28,23 @@ def check_entries(view: View, target: Target) -> dict[str, Any]:
         "checks": checks,
         "failed": list(map(str, state.failed)),
         "pending": list(map(str, state.awaited)) if state.assessment.is_pending else [],
-        "tested": tested(state, target.settings),
-        "refused_samples": sorted(map(str, state.refused_samples)),
+        "tested": state.tested,
+        "refused_samples": sorted(map(str, state.memory.refused)),
+        "accepted_before": state.memory.accepted_before,
         "warnings": [
             {"check": str(kind), "warning": str(caution), "text": text}
             for kind, (caution, text) in state.warnings
         ],
     }
+
+
+def result_sentence(kind: CheckKind, result: ProbeResult) -> str:
+    """Return a check's result as a sentence; its warning, if it has one."""
+    last = {"check": kind, "result": result.reason, "phase": result.phase}
+    entry = {**last, "code": result.code, "text": result.text}
+    if result.warning is None:
+        return result_text(entry)
+    return warning_text({"warning": result.warning.caution, "text": result.warning.text}, entry)
 
 
 def _result(

@@ -42,19 +42,25 @@ def pooled(
 
     `votes` and `damped` are keyed by server, and include this one. The quorum prevents one server
     with a bad link to a node from keeping that node out of DNS. A target without votes keeps its
-    local assessment.
+    local verdict, and no vote returns a target that has yet to pass this server's checks.
     """
     decided = dict(own)
     for key, assessment in own.items():
         voters = [name for name in votes if key in votes[name]]
-        if not voters:
-            continue
+        # A server that asks for flap damping has seen failures, even if it abstains now.
+        wishes = [
+            _DOWN if key in damped.get(name, ()) else Verdict.UP
+            for name in votes
+            if name in voters or key in damped.get(name, ())
+        ]
+        is_damped = decide(wishes, quorum) is _DOWN if wishes else assessment.is_damped
+        if is_damped != assessment.is_damped:
+            decided[key] = assessment._replace(is_damped=is_damped)
         verdict = decide((votes[name][key] for name in voters), quorum)
-        wishes = (_DOWN if key in damped.get(name, ()) else Verdict.UP for name in voters)
-        is_damped = decide(wishes, quorum) is _DOWN
-        if (verdict, is_damped) != (assessment.verdict, assessment.is_damped):
-            decided[key] = assessment._replace(
-                verdict=verdict, is_damped=is_damped, is_pending=False, is_unchecked=False
+        is_unproved = assessment.is_pending and not assessment.is_unchecked
+        if voters and verdict is not assessment.verdict and (verdict is _DOWN or not is_unproved):
+            decided[key] = decided[key]._replace(
+                verdict=verdict, is_pending=False, is_unchecked=False
             )
     return decided
 

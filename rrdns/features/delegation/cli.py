@@ -7,6 +7,7 @@ from itertools import chain
 
 import click
 
+from rrdns.cli import client
 from rrdns.cli.options import config_option
 from rrdns.config.files.loader import load
 from rrdns.features.audit.cli import Resolver
@@ -72,10 +73,10 @@ def doctor(path: str, resolver: Endpoint | None, as_json: bool) -> None:
 async def _check(path: str, config: Config, resolvers: tuple[Endpoint, ...]) -> Report:
     wanted = expected(config)
     hosts = {host.name: [each.target.address for each in host.members] for host in config.hosts()}
-    status = await asyncio.to_thread(cli_deployment.server_status, path)
+    status = await asyncio.to_thread(client.status_if_running, path)
     results = await asyncio.gather(
         check_dns(wanted, resolvers, lambda zones: check_spf(zones, hosts)),
-        cli_deployment.check_nodes(config),
+        cli_deployment.check_nodes(config, status),
         cli_deployment.check_peers(config, wanted, status),
     )
     local = cli_deployment.check_notifications(config), cli_deployment.check_restart(status)

@@ -4,7 +4,7 @@ import asyncio
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from rrdns.cli import client
+from rrdns.cli.probe import CheckRun, run_checks
 from rrdns.dns.client.direct import query_server
 from rrdns.dns.client.own_addresses import is_this_one
 from rrdns.features.alerts.url_files import file_problems
@@ -13,51 +13,53 @@ from rrdns.features.delegation.report import Code, Finding, PassedCheck, Result,
 from rrdns.features.peers.drains import is_secondary
 from rrdns.features.peers.protocol import NoReplyError, PeerClient, PeerError
 from rrdns.model.endpoints import Endpoint
-from rrdns.model.errors import RrdnsError, Severity
+from rrdns.model.errors import Severity
 from rrdns.model.names import ROOT
 from rrdns.model.rrtypes import SOA
 from rrdns.model.settings import Config
-from rrdns.model.targets import Check, Reason, Target
-from rrdns.prober.certificate_check import probe_hosts
-from rrdns.prober.helo_name import full_host_name
+from rrdns.model.targets import Caution, CheckKind, Reason, Target
+from rrdns.web.check_results import result_sentence
 from rrdns.web.view import uses
 
 Status = Mapping[str, Any]
 
-_PROBES_AT_ONCE = 100
+
+async def check_nodes(config: Config, status: Status | None) -> list[Result]:
+    """Run all health checks once for each address, as `rrdns probe` does."""
+    nodes = {use.target: use.node for use in uses(config)}
+    runs = await run_checks(list(nodes), status)
+    return [
+        node_result(node, target, run)
+        for (target, node), checks in zip(nodes.items(), runs, strict=True)
+        for run in checks
+    ]
 
 
-async def check_nodes(config: Config) -> list[Result]:
-    """Run the fast health check once for each address, except those with `check: none`."""
-    helo = await asyncio.to_thread(full_host_name)
-    at_once = asyncio.Semaphore(_PROBES_AT_ONCE)
-
-    async def check(node: str, target: Target) -> Result:
-        async with at_once:
-            result = await probe_hosts(target, helo=helo)
-        place = f"{target.address} port {target.settings.port}"
-        if result.ok:
-            return PassedCheck(node, f"{place} passes the {target.settings.check} check")
-        if result.reason is Reason.LOCAL:
-            return SkippedCheck(node, f"this machine cannot open a connection to {place}")
-        text = f"{place} fails its check: {result.reason} in {result.phase or 'connect'}"
-        remedy = (
-            f"`rrdns probe {node}` shows the dialogue. If the node works, allow this machine's"
-            f" connections to port {target.settings.port}; many hosting providers block them."
+def node_result(node: str, target: Target, run: CheckRun) -> Result:
+    """Return what one check of one address means for `rrdns doctor`."""
+    result, port = run.result, target.settings.port
+    place, words = f"{target.address} port {port}", result_sentence(run.kind, result)
+    name = target.settings.check if run.kind is CheckKind.FAST else run.kind
+    remedy = f"`rrdns probe {node}` shows the dialogue."
+    if result.reason is Reason.LOCAL:
+        return SkippedCheck(node, f"this machine cannot open a connection to {place}")
+    if run.has_failed:
+        text = f"{place} fails the {name} check: {words}"
+        if run.kind is not CheckKind.FAST:
+            return Finding(Code.NODE_CHECK_FAILED, node, text, remedy)
+        remedy += (
+            f" If the node works, allow this machine's connections to port {port}; many hosting"
+            " providers block them."
         )
         return Finding(Code.NODE_UNREACHABLE, node, text, remedy)
-
-    nodes = {use.target: use.node for use in uses(config)}
-    checked = (target for target in nodes if target.settings.check is not Check.NONE)
-    return await asyncio.gather(*(check(nodes[target], target) for target in checked))
-
-
-def server_status(path: str) -> Status | None:
-    """Return the status of the local server, if it runs: `doctor` works on any machine."""
-    try:
-        return client.fetch_status(client.find_server(path, warn=False))
-    except RrdnsError:
-        return None
+    if result.warning is not None:
+        is_harmful = result.warning.caution is Caution.UNFILTERED
+        text = f"the {name} check of {place} has a warning: {words}"
+        severity = Severity.ERROR if is_harmful else Severity.WARNING
+        return Finding(Code.NODE_CHECK_WARNING, node, text, remedy, severity)
+    if result.cannot_tell:
+        return SkippedCheck(node, f"the {name} check of {place} cannot tell: {words}")
+    return PassedCheck(node, f"{place} passes the {name} check")
 
 
 async def check_peers(config: Config, expected: Expected, status: Status | None) -> list[Result]:

@@ -25,6 +25,8 @@ class Code(StrEnum):
     PRIVATE_ADDRESS = "private-address"
     SPF_ROTATION = "spf-rotation"
     NODE_UNREACHABLE = "node-unreachable"
+    NODE_CHECK_FAILED = "node-check-failed"
+    NODE_CHECK_WARNING = "node-check-warning"
     PEERS_MISSING = "peers-missing"
     PEER_UNREACHABLE = "peer-unreachable"
     PEER_SECRET = "peer-secret"  # noqa: S105 - not a secret

@@ -2,12 +2,15 @@
 
 from collections.abc import Collection, Iterator, Mapping
 
+from rrdns.health.check_state import CheckState
+from rrdns.health.state import TargetState
 from rrdns.model.hosts import Choice, Member
 from rrdns.model.names import Name, to_text
 from rrdns.model.rrtypes import AAAA, A
 from rrdns.model.snapshot import Snapshot
-from rrdns.model.targets import Verdict
+from rrdns.model.targets import Caution, CheckKind, Verdict
 from rrdns.selection.overrides import Place, override_of
+from rrdns.web.check_results import result_sentence
 
 
 def covers(places: Collection[Place], member: Member) -> bool:
@@ -76,3 +79,47 @@ def drained(snapshot: Snapshot, places: Collection[Place]) -> Mapping[Place, boo
         place: held is not None and held[1].state is Verdict.DOWN
         for place, held in overrides.items()
     }
+
+
+def why_not_back(choice: Choice, state: TargetState, since: float) -> str | None:
+    """Return why an address is not back in service after a drain, or None if it is.
+
+    `state` has this server's own results, which count only if they are newer than `since`.
+    """
+    if choice.override is not None and choice.override.state is Verdict.DOWN:
+        return choice.why
+    if state.assessment.is_unchecked and not state.owed:
+        # Do not wait for an address that this server cannot check, such as an IPv6 address on a
+        # server without IPv6.
+        return None
+    # A failure that the cluster outvotes, and that predates the drain, is this server's own.
+    is_outvoted = choice.assessment.verdict is Verdict.UP and choice.override is None
+    for kind, check in state.checks.items():
+        is_unfit = check.last is not None and check.last.is_unfit
+        has_failed = check.failures or is_unfit or check.verdict is Verdict.DOWN
+        if has_failed and not (is_outvoted and check.verdict is Verdict.DOWN):
+            return f"fails the {kind} check: {_text(kind, check)}"
+    for kind, check in state.checks.items():
+        is_old = kind not in state.failed and (check.last_at or 0.0) < since
+        if is_old and state.fast.verdict is not Verdict.DOWN:
+            return f"the {kind} check has not run since the drain ended"
+        if kind in state.owed:
+            return f"has not passed the {kind} check: {_text(kind, check)}"
+    for kind, warning in state.warnings:
+        if warning.caution in (Caution.UNFILTERED, Caution.CONTROL_REJECTED):
+            return f"fails the {kind} check: {warning.text}"
+    # A healthy standby (a higher tier, or weight 0) is back although it is not selected.
+    return choice.why if choice.is_held_out or not choice.assessment.counts_as_healthy else None
+
+
+def doubts(state: TargetState) -> Iterator[str]:
+    """Yield each check that has not passed, for an address that is back nevertheless."""
+    for kind, check in state.checks.items():
+        if not check.has_passed:
+            finding = "fails" if check.verdict is Verdict.DOWN else "is back without passing"
+            yield f"{finding} the {kind} check: {_text(kind, check)}"
+
+
+def _text(kind: CheckKind, check: CheckState) -> str:
+    result = check.failure or check.last
+    return "no result yet" if result is None else result_sentence(kind, result)

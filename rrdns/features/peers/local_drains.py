@@ -3,17 +3,16 @@
 import asyncio
 import json
 import time
-from collections.abc import Callable, Collection, Mapping
+from collections.abc import Collection
 from contextlib import suppress
 from dataclasses import replace
 from typing import Final
 
 from rrdns.features.peers import drain_rules
 from rrdns.features.peers.protocol import Message, PeerError
-from rrdns.health.state import TargetState
 from rrdns.model.abridged import abridged
-from rrdns.model.hosts import Choice
-from rrdns.model.targets import Check, TargetKey, Verdict
+from rrdns.model.targets import TargetKey, Verdict
+from rrdns.prober.supervisor import Supervisor
 from rrdns.selection.overrides import (
     NoSuchNodeError,
     OverrideRequest,
@@ -51,11 +50,12 @@ class LocalDrains:
         self,
         publisher: Publisher,
         overrides: OperatorOverrides,
-        states: Callable[[], Mapping[TargetKey, TargetState]],
+        checks: Supervisor,
     ) -> None:
         self._publisher = publisher
         self._overrides = overrides
-        self._states = states
+        self._checks = checks
+        self._rechecked_at: dict[TargetKey, float] = {}
         self._holder: str | None = None
         self._locked_until = 0.0
 
@@ -147,29 +147,24 @@ class LocalDrains:
     def _status(self, request: Message) -> Message:
         """Report why a node is not back in service; `failure` in the result is None if it is.
 
-        The node must have passed a health check within the last `age` seconds.
+        Each check must have run within the last `age` seconds.
         """
         places, since = self.places(request["node"]), time.monotonic() - float(request["age"])
+        failures: list[str] = []
+        warnings: dict[str, None] = {}
         for choice in drain_rules.choices_of(self._publisher.table.snapshot, places):
-            if (reason := self._why_not_back(choice, since)) is not None:
-                return {"failure": f"{choice.member.node} {choice.member.target.address}: {reason}"}
-        return {"failure": None}
+            key = choice.member.target.key
+            state, place = self._checks.states[key], f"{choice.member.node} {key.address}"
+            self._recheck(key, since)
+            if (reason := drain_rules.why_not_back(choice, state, since)) is not None:
+                failures.append(f"{place}: {reason}")
+            else:
+                warnings |= dict.fromkeys(f"{place}: {text}" for text in drain_rules.doubts(state))
+        return {"failure": next(iter(failures), None), "warnings": list(warnings)[:_MAX_LINES]}
 
-    def _why_not_back(self, choice: Choice, since: float) -> str | None:
-        target = choice.member.target
-        if choice.assessment.is_unchecked:
-            # Do not wait for an address that this server cannot check, such as an IPv6 address on a
-            # server without IPv6.
-            return None
-        # A healthy standby (a higher tier, or weight 0) is back although it is not selected.
-        if choice.assessment.verdict is not Verdict.UP or choice.is_held_out:
-            return choice.why
-        if target.settings.check is Check.NONE:
-            return None
-        # The health state lags: a node that was stopped a moment ago still counts as up.
-        state = self._states().get(target.key)
-        if state is not None and (state.fast.renewed_at or 0.0) >= since:
-            is_outvoted = self._publisher.config.cluster and state.verdict is Verdict.DOWN
-            if state.fast.successes or is_outvoted:
-                return None
-        return "the node has not passed a health check since the drain ended"
+    def _recheck(self, key: TargetKey, since: float) -> None:
+        """Run a target's checks once if no drain has just ended: it may have expired earlier."""
+        state = self._checks.states[key]
+        if not state.is_drained and max(state.override_at, self._rechecked_at.get(key, 0)) < since:
+            self._rechecked_at[key] = time.monotonic()
+            self._checks.probe_now(key, all_checks=True)

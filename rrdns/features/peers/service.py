@@ -341,9 +341,7 @@ class Peers(PeerMonitor):
         super().__init__(context.publisher, take_over, open_file)
         self._answers = context.answers
         self._tickets = Tickets(secrets.token_hex(16))
-        self._local = LocalDrains(
-            context.publisher, context.overrides, lambda: context.checking.checks.states
-        )
+        self._local = LocalDrains(context.publisher, context.overrides, context.checking.checks)
         self.drains = Drains(context, self._local, self._tickets.instance, self.difference)
 
     async def start(self, stack: AsyncExitStack) -> None:

@@ -10,6 +10,7 @@ REPLIES = {
     "MAIL": "250 ok",
     "RCPT": "250 ok",
     "DATA": "354 go on",
+    "control": "250 queued",
     "gtube": "554 5.7.1 Gtube pattern",
     "eicar": "554 5.7.1 virus found",
     "RSET": "250 ok",
@@ -52,5 +53,4 @@ def _sample_in(message: bytes) -> str:
     if b"GTUBE-STANDARD" in message:
         return "gtube"
     attachment = message.partition(b"base64\r\n\r\n")[2].partition(b"--part")[0]
-    assert b"ANTIVIRUS-TEST" in base64.b64decode(attachment)
-    return "eicar"
+    return "eicar" if b"ANTIVIRUS-TEST" in base64.b64decode(attachment) else "control"

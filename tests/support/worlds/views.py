@@ -148,6 +148,7 @@ def cluster() -> View:
     )
     down = ProbeResult(Reason.TIMEOUT, "banner", None, None, {"connect": 0.004, "banner": 10.0})
     up = ProbeResult(Reason.OK, None, 250, "mx ready", {"connect": 0.001, "ehlo": 0.002})
+    up = replace(up, tested=("tcp", "banner", "ehlo"))
     down_key = TargetKey("192.0.2.21", 25, Check.EHLO)
     return make_view(
         mx1,

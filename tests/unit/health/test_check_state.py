@@ -4,7 +4,6 @@ from dataclasses import replace
 
 import pytest
 
-from rrdns.health import state as module
 from rrdns.health.check_state import noticing_seconds, valid_seconds
 from rrdns.health.events import change_events
 from rrdns.health.state import carried_over, configured, expired, new_state, next_seconds, step
@@ -16,6 +15,7 @@ from rrdns.model.targets import (
     CheckKind,
     CheckWarning,
     CommandSettings,
+    Memory,
     ProbeResult,
     ProbeSettings,
     Reason,
@@ -32,7 +32,7 @@ SETTINGS = ProbeSettings(
     command=CommandSettings(("/bin/true",)),
 )
 OK = ProbeResult(Reason.OK)
-FILTERS = ProbeResult(Reason.OK, refused=(Sample.GTUBE,))
+FILTERS = ProbeResult(Reason.OK, memory=Memory(refused=frozenset({Sample.GTUBE}), control=True))
 DEAD = ProbeResult(Reason.UNREACHABLE, "connect")
 REFUSES = ProbeResult(Reason.REFUSES_MAIL, "rcpt", 451)
 UNFILTERED = ProbeResult(Reason.UNFILTERED, "message", 250)
@@ -43,7 +43,8 @@ NOTHING = ProbeResult(Reason.INCONCLUSIVE)
 
 def after(state, kind, *results, now=1.0, settings=SETTINGS):
     for result in results:
-        state = step(state, kind, result, now, settings)
+        proved = replace(result, tested=(str(kind),)) if result.ok else result
+        state = step(state, kind, proved, now, settings)
     return state
 
 
@@ -70,6 +71,10 @@ for _kind in (TRANSACTION, AGENT, COMMAND):
         (TRANSACTION, [UNFILTERED, UNFILTERED, GREYLISTED], Verdict.DOWN),
         (TRANSACTION, [UNFILTERED, replace(GREYLISTED, phase="message")], Verdict.DOWN),
         (TRANSACTION, [ProbeResult(Reason.STALLS, "message"), GREYLISTED], Verdict.DOWN),
+        # A rate limit resets no counter.
+        (TRANSACTION, [REFUSES, LIMITED, REFUSES], Verdict.DOWN),
+        (TRANSACTION, [REFUSES, REFUSES, OK, LIMITED, OK], Verdict.UP),
+        (TRANSACTION, [REFUSES, NOTHING, REFUSES, OK], Verdict.UP),
         (AGENT, [NOTHING, NOTHING], Verdict.UP),
         (AGENT, [ProbeResult(Reason.AGENT_DRAIN), NOTHING], Verdict.DOWN),
         (AGENT, [ProbeResult(Reason.AGENT_DOWN), OK], Verdict.UP),
@@ -79,7 +84,10 @@ for _kind in (TRANSACTION, AGENT, COMMAND):
 )
 def test_the_verdict_after_results_of_a_slow_check(kind, results, verdict):
     state = after(UP, kind, *results)
-    assert (state.verdict, state.assessment.vote) == (verdict, verdict)
+    assert state.verdict is verdict
+    # A check that cannot tell keeps no node out, but is no vote for it either.
+    abstains = verdict is Verdict.UP and results[-1].cannot_tell
+    assert state.assessment.vote is (None if abstains else verdict)
 
 
 def test_only_the_check_that_failed_brings_a_target_back():
@@ -91,7 +99,7 @@ def test_only_the_check_that_failed_brings_a_target_back():
     state = after(state, FAST, OK, OK, OK)
     assert (state.verdict, state.since) == (Verdict.DOWN, 5)
     assert {kind: check.failure for kind, check in state.failed.items()} == {TRANSACTION: REFUSES}
-    assert module.tested(state, SETTINGS) == ["tcp", "banner", "ehlo", "agent", "command"]
+    assert state.tested == ["fast", "agent", "command"]
     assert next_seconds(state, FAST, SETTINGS) == 3
     assert configured(state, replace(SETTINGS, transaction=None), 9).verdict is Verdict.UP
 
@@ -100,7 +108,7 @@ def test_a_failure_is_confirmed_quickly():
     def pace(*results):
         return next_seconds(after(UP, TRANSACTION, *results), TRANSACTION, SETTINGS)
 
-    assert [pace(), pace(REFUSES), pace(REFUSES, REFUSES)] == [30, 2, 30]
+    assert [pace(), pace(REFUSES), pace(REFUSES, REFUSES)] == [30, 2, 10]
     assert [pace(REFUSES, REFUSES, OK), pace(LIMITED), pace(LIMITED, LIMITED)] == [0.5, 60, 60]
 
 
@@ -112,18 +120,38 @@ def test_a_target_that_a_reload_added_waits_for_all_checks():
 
 
 def test_only_passed_checks_are_listed():
-    steps = ["tcp", "banner", "ehlo", "mail", "rcpt", "gtube", "agent", "command"]
-    assert module.tested(UP, SETTINGS) == steps
-    assert "gtube" not in module.tested(after(UP, TRANSACTION, OK), SETTINGS)
-    assert "mail" not in module.tested(after(UP, TRANSACTION, GREYLISTED), SETTINGS)
-    assert "rcpt" not in module.tested(UP, replace(SETTINGS, transaction=TransactionSettings()))
-    assert module.tested(after(UP, FAST, DEAD, DEAD), SETTINGS) == []
+    assert UP.tested == ["fast", "transaction", "agent", "command"]
+    assert after(UP, TRANSACTION, GREYLISTED).tested == ["fast", "agent", "command"]
+    assert after(UP, TRANSACTION, LIMITED).tested == ["fast", "agent", "command"]
+    assert after(UP, FAST, DEAD, DEAD).tested == []
+
+
+@pytest.mark.parametrize("caution", Caution)
+def test_most_warnings_mean_that_a_check_cannot_tell(caution):
+    state = after(UP, TRANSACTION, replace(OK, warning=CheckWarning(caution, "text")))
+    has_passed = caution in (Caution.SLOW, Caution.COMMAND_WARNING)
+    assert (state.verdict, state.assessment.vote) == (
+        Verdict.UP,
+        Verdict.UP if has_passed else None,
+    )
+
+
+def test_a_rate_limit_shows_that_an_unreachable_node_is_back():
+    assert after(UP, FAST, DEAD, DEAD, LIMITED).verdict is Verdict.UNKNOWN
+    mute = ProbeResult(Reason.TIMEOUT, "banner")
+    assert after(UP, FAST, mute, mute, LIMITED).verdict is Verdict.DOWN
+
+
+def test_a_node_that_rejected_the_postmaster_is_asked_again_after_an_outage():
+    state = after(UP, TRANSACTION, replace(OK, memory=Memory(postmaster=False)))
+    assert after(state, FAST, DEAD, OK).memory.postmaster is False
+    assert after(state, FAST, DEAD, DEAD).memory.postmaster is None
 
 
 def test_slow_checks_work_without_a_fast_one():
     settings = ProbeSettings(check=Check.NONE, agent=AgentSettings())
     state = new_state(settings, 0)
-    assert (state.verdict, state.assessment.vote, module.tested(state, settings)) == (
+    assert (state.verdict, state.assessment.vote, state.tested) == (
         Verdict.UP,
         None,
         [],
@@ -171,7 +199,8 @@ def test_a_changed_check_or_port_keeps_a_dead_node_out(change):
 
     dead = after(UP, FAST, DEAD, DEAD)
     assert heir(dead).assessment.label == "down"
-    assert heir(UP), heir(UP).refused_samples.assessment.label == ("pending", {Sample.GTUBE})
+    # A node that works stays in DNS while its new check runs for the first time.
+    assert (heir(UP).assessment.label, heir(UP).memory) == ("unknown", UP.memory)
     assert heir(dead, Target("192.0.2.1", ProbeSettings(check=Check.NONE))).assessment.label == "up"
 
 

@@ -1,14 +1,19 @@
 """Tests the transaction, agent and command checks in a running server, with simulated nodes."""
 
 import asyncio
+import json
 import sys
+import time
 from contextlib import asynccontextmanager
 
 import pytest
+from support import waiting
 from support.machines.ports import free_port
 from support.smtp.filter_node import FilterNode
-from support.stages.service import DEADLINE_SECONDS, set_up
+from support.stages.service import DEADLINE_SECONDS, MX1, set_up
 
+from rrdns.model.names import from_text
+from rrdns.model.rrtypes import A
 from rrdns.model.targets import Caution, CheckKind, Reason
 
 ADDRESSES = FIRST, *OTHERS = "127.0.9.1", "127.0.9.2", "127.0.9.3"
@@ -74,10 +79,10 @@ async def test_a_node_leaves_and_returns_for_each_reason(tmp_path):
     ):
         for step, reply, reason in (
             ("RCPT", "550 5.1.1 unknown", Reason.REFUSES_MAIL),
-            ("gtube", "451 4.7.1 scanner is gone", Reason.REFUSES_MAIL),
+            ("control", "554 5.7.1 all mail is spam", Reason.REFUSES_MAIL),
             ("eicar", "250 queued", Reason.UNFILTERED),
         ):
-            await until(lambda: len(state(stage).refused_samples) == 2)
+            await until(lambda: all("eicar" in state(stage, each).tested for each in ADDRESSES))
             first.replies = {step: reply}
             await until_answered(stage, OTHERS)
             assert cause(stage) == (CheckKind.TRANSACTION, reason)
@@ -85,11 +90,81 @@ async def test_a_node_leaves_and_returns_for_each_reason(tmp_path):
             await until_answered(stage, ADDRESSES)
 
 
+async def test_a_dead_mail_server_behind_a_proxy_is_found_by_default(tmp_path):
+    async with nodes(tmp_path, "helo: ns1.test") as (stage, (first, second, _)):
+        second.replies["RCPT"] = "550 Administrative prohibition"
+        async with stage.running() as service:
+            assert [state(stage, each).tested[-1] for each in ADDRESSES] == ["rcpt", "mail", "rcpt"]
+            first.replies["RCPT"] = "451 4.3.2 Internal server error"
+            for key in service.checking.checks.states:
+                service.checking.checks.probe_now(key, all_checks=True)
+            await until_answered(stage, OTHERS)
+            assert second.steps.count("MAIL") > second.steps.count("RCPT") == 1
+
+
+async def test_no_node_is_removed_when_all_begin_to_reject_the_control(tmp_path):
+    async with nodes(tmp_path, f"transaction: {{{SAMPLES}}}") as (stage, filters), stage.running():
+        await until(lambda: all("control" in state(stage, each).tested for each in ADDRESSES))
+        # A new DMARC record reaches one node first, and the others when their caches expire.
+        filters[0].replies["control"] = "554 5.7.1 Action set by DMARC"
+        await until_answered(stage, OTHERS)
+        for node in filters:
+            node.replies = filters[0].replies
+        await until(lambda: all(warnings(stage, one) == {"control_rejected"} for one in ADDRESSES))
+        await until_answered(stage, ADDRESSES)
+        assert not {"control", "gtube", "eicar"} & set(state(stage).tested)
+
+
+async def test_a_node_that_rejects_all_mail_stays_out_when_the_others_die(tmp_path):
+    async with nodes(tmp_path, f"transaction: {{{SAMPLES}}}") as (stage, filters), stage.running():
+        await until(lambda: all("control" in state(stage, each).tested for each in ADDRESSES))
+        filters[0].replies["control"] = "554 5.7.1 all mail is spam"
+        await until_answered(stage, OTHERS)
+        for node in filters[1:]:
+            node.replies["greeting"] = "421 shutting down"
+        await until(lambda: all(state(stage, each).failed for each in OTHERS))
+        failures = state(stage).checks[CheckKind.TRANSACTION].failures
+        await until(lambda: state(stage).checks[CheckKind.TRANSACTION].failures > failures + 2)
+
+
+async def test_a_node_with_a_dead_filter_does_not_return_from_a_drain(tmp_path):
+    health = f"transaction: {{{SAMPLES.replace('100ms', '1h')}}}"
+    async with nodes(tmp_path, health) as (stage, (first, *_)), stage.running() as service:
+        started, answered = time.monotonic(), set()
+
+        async def request(action, **more):
+            body = {"action": action, "node": "server1", **more}
+            return await service.drain(json.dumps(body).encode())
+
+        async def error():
+            report = await request("check", age=time.monotonic() - started)
+            return report["servers"][0]["error"]
+
+        def note_answers(_before, after):
+            answered.update(map(len, after.snapshot.answers[from_text(MX1), A].variants))
+
+        await request("drain")
+        first.replies["gtube"] = "250 queued"
+        service.publisher.listen(note_answers)
+        await request("undrain")
+        await until(lambda: cause(stage) == (CheckKind.TRANSACTION, Reason.UNFILTERED))
+        assert "fails the transaction check" in await error()
+        assert answered == {len(OTHERS)}
+        # The drain is over, but waiting for the node still runs its checks anew.
+        first.replies, started = {}, time.monotonic()
+        await waiting.until(lambda: _is_none(error()))
+        assert await stage.addresses() == set(ADDRESSES)
+
+
+async def _is_none(awaitable):
+    return await awaitable is None
+
+
 async def test_refused_samples_and_failures_survive_a_restart_with_another_check(tmp_path):
     async with nodes(tmp_path, f"transaction: {{{SAMPLES}}}") as (stage, (first, second, _)):
         second.replies = {"gtube": "250 queued", "eicar": "250 queued"}
         async with stage.running(state_directory=str(tmp_path)):
-            await until(lambda: len(state(stage).refused_samples) == 2)
+            await until(lambda: len(state(stage).memory.refused) == 2)
         first.replies = second.replies
         async with stage.running(state_directory=str(tmp_path)):
             await until_answered(stage, OTHERS)

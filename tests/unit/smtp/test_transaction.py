@@ -5,11 +5,11 @@ import hashlib
 
 import pytest
 
-from rrdns.model.targets import Check, Reason, Sample
+from rrdns.model.targets import CONTROL, Check, Reason, Sample
 from rrdns.smtp.dialogue import Dialogue, DialogueResult, Handshake, Send
 from rrdns.smtp.refusals import is_greylisting, is_rate_limit
-from rrdns.smtp.samples import NONCE_BYTES, sample_message
-from rrdns.smtp.transaction import TransactionDialogue
+from rrdns.smtp.samples import NONCE_BYTES, build_message
+from rrdns.smtp.transaction import POSTMASTER, TransactionDialogue
 
 GREETING = ("220 mx", "250-mx\r\n250 STARTTLS")
 EHLO, MAIL, RCPT = "EHLO ns1", "MAIL FROM:<s@a.test>", "RCPT TO:<r@b.test>"
@@ -123,15 +123,36 @@ def test_a_dead_greylisting_service_is_not_greylisting():
     assert not is_greylisting(451, "4.3.5 Server configuration problem")
 
 
-def parsed(sample, nonce=bytes(NONCE_BYTES)):
+@pytest.mark.parametrize(
+    ("code", "text"),
+    [
+        (450, "4.7.1 <r@b.test>: Recipient address rejected: Service is unavailable (try later)"),
+        (451, "4.7.1 <r@b.test>: Recipient address rejected: Intentional policy rejection, please"),
+    ],
+)
+def test_the_greylisting_of_proxmox_mail_gateway_and_iredmail(code, text):
+    assert is_greylisting(code, text)
+    assert not is_greylisting(451, "4.7.1 Service unavailable - try again later")
+
+
+@pytest.mark.parametrize("refusal", ["550 Administrative prohibition", "530 5.7.0 TLS first"])
+def test_a_rejected_postmaster_is_not_tried_again_with_tls(refusal):
+    commands, result = talk(
+        TransactionDialogue("ns1", "", POSTMASTER), *GREETING, "250 ok", refusal
+    )
+    assert commands == [EHLO, "MAIL FROM:<>", "RCPT TO:<postmaster>", "RSET"]
+    assert result[:2] == (Reason.REJECTED, "rcpt")
+
+
+def parsed(sample, nonce=bytes(NONCE_BYTES), sender="s@a.test"):
     date = "Sat, 26 Dec 2026 03:00:00 -0000"
-    message = sample_message(sample, "s@a.test", "r@b.test", date, nonce)
+    message = build_message(sample, sender, "r@b.test", date, nonce)
     assert b"\r\n." not in message
     return email.message_from_bytes(message)
 
 
 def test_gtube_is_a_line_of_the_body():
-    line = parsed(Sample.GTUBE).get_payload().strip()
+    *_, line, _ = parsed(Sample.GTUBE).get_payload(0).get_payload().splitlines()
     assert (len(line), line[:4], line[-5:]) == (68, "XJS*", "C.34X")
 
 
@@ -144,3 +165,18 @@ def test_eicar_is_the_standard_file_with_other_blanks_each_time():
     assert len(first) <= 128
     digest = "275a021bbfb6489e54d471899f7db9d1663fc695ec2fe2a2c4538aabf651fd0f"
     assert hashlib.sha256(first.rstrip()).hexdigest() == digest
+
+
+def test_the_control_differs_from_the_samples_only_in_the_patterns():
+    control, gtube, eicar = messages = [parsed(name) for name in (CONTROL, *Sample)]
+    assert control.items() == gtube.items() == eicar.items()
+    assert len({tuple(each.get_payload(1).items()) for each in messages}) == 1
+    parts = b"".join(part.get_payload(decode=True) for part in control.get_payload())
+    assert b"GTUBE" not in parts
+    assert b"EICAR" not in parts
+    other = parsed(CONTROL, b"\1" * NONCE_BYTES)
+    assert other.get_payload(1).get_payload() != control.get_payload(1).get_payload()
+
+
+def test_with_the_null_sender_the_author_is_in_a_real_domain():
+    assert parsed(CONTROL, sender="")["From"] == "Health Check <MAILER-DAEMON@b.test>"

@@ -1,11 +1,12 @@
 import json
 import logging
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
 from support.worlds.assessments import fast_state, fresh
 
-from rrdns.model.targets import Check, TargetKey, Verdict
+from rrdns.model.targets import Check, Memory, TargetKey, Verdict
 from rrdns.store.verdicts import EXPIRY_SECONDS, VerdictFile
 
 UP = TargetKey("192.0.2.1", 25, Check.EHLO)
@@ -40,6 +41,21 @@ def test_verdicts_expire_after_five_minutes_by_their_last_probe(tmp_path: Path) 
     probed_at = 4990.0
     assert set(store.restore(0.0, probed_at + EXPIRY_SECONDS)) == {UP}
     assert store.restore(0.0, probed_at + EXPIRY_SECONDS + 0.1) == {}
+
+
+@pytest.mark.parametrize(
+    ("memory", "restored"),
+    [
+        (Memory(frozenset({"gtube"}), control=True),) * 2,
+        (Memory(frozenset({"gtube"}), control=False),) * 2,
+        (Memory(postmaster=True),) * 2,
+        (Memory(frozenset({"eicar"}), postmaster=False), Memory(frozenset({"eicar"}))),
+    ],
+)
+def test_what_a_node_has_accepted_and_refused_never_expires(tmp_path, memory, restored):
+    store = VerdictFile(tmp_path)
+    store.save({UP: replace(STATES[UP], memory=memory)}, monotonic_now=1000.0, unix_now=5000.0)
+    assert store.restore(0.0, 1e6)[UP].memory == restored
 
 
 def test_verdicts_from_the_future_are_not_trusted(tmp_path: Path) -> None:

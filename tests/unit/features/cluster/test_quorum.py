@@ -72,3 +72,23 @@ def test_the_quorum_decides_about_flap_damping(wanting, quorum, is_damped):
     votes = {name: {key: Verdict.UP} for name in "abc"}
     found = pooled(own, votes, {name: {key} for name in wanting}, quorum)
     assert found == {key: Assessment(UP, was_busy=True, is_damped=is_damped)}
+
+
+@pytest.mark.parametrize(
+    ("own", "others", "label"),
+    [
+        (Assessed.PENDING, UP, "pending"),
+        (Assessed.PENDING, DOWN, "down"),
+        (Assessment(DOWN, is_pending=True), UP, "down"),
+        (Assessment(is_pending=True, is_unchecked=True), UP, "up"),
+    ],
+)
+def test_no_vote_returns_a_target_that_has_yet_to_pass_the_local_checks(own, others, label):
+    votes = {"a": {}, "b": {ONE: others}, "c": {ONE: others}}
+    assert pooled({ONE: own}, votes, {}, MAJORITY)[ONE].label == label
+
+
+def test_flap_damping_works_while_all_servers_abstain():
+    votes = {"a": {}, "b": {}}
+    assert pooled({ONE: Assessed.UP}, votes, {"b": {ONE}}, MAJORITY)[ONE].is_damped
+    assert pooled({ONE: Assessed.UP}, votes, {}, MAJORITY) == {ONE: Assessed.UP}

@@ -28,6 +28,7 @@ from rrdns.service.publisher import Publisher
 
 CONFIGURATION = """\
 server: {state_directory: null}
+health: {transaction: false}
 nodes: {server1: {primary: 192.0.2.11}, server2: {primary: 192.0.2.21}}
 zones:
   example.com: {nameservers: {ns1: 198.51.100.53}, hosts: {mx1: {role: primary}}}

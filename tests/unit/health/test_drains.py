@@ -1,0 +1,88 @@
+"""Tests that a target passes all its checks anew before it returns from a drain."""
+
+from dataclasses import replace
+
+import pytest
+
+from rrdns.health.state import new_state, next_seconds, overridden, step
+from rrdns.model.targets import (
+    AgentSettings,
+    Check,
+    CheckKind,
+    ProbeResult,
+    ProbeSettings,
+    Reason,
+    TransactionSettings,
+    Verdict,
+)
+
+SETTINGS = ProbeSettings(transaction=TransactionSettings(), agent=AgentSettings())
+KINDS = {"f": CheckKind.FAST, "t": CheckKind.TRANSACTION, "a": CheckKind.AGENT}
+RESULTS = {
+    "+": ProbeResult(Reason.OK),
+    "-": ProbeResult(Reason.REFUSES_MAIL, "mail", 451),
+    "?": ProbeResult(Reason.INCONCLUSIVE),
+    "l": ProbeResult(Reason.LOCAL, "connect"),
+    "r": ProbeResult(Reason.RATE_LIMITED, "mail", 450),
+    "d": ProbeResult(Reason.AGENT_DRAIN),
+}
+OVERRIDES = {"drain": Verdict.DOWN, "force": Verdict.UP, "undrain": None}
+
+
+def after(events, settings=SETTINGS):
+    """Return the state after overrides, and results such as ``t+`` (the transaction passes)."""
+    state = new_state(settings, 0.0)
+    for now, event in enumerate(events.split()):
+        if event in OVERRIDES:
+            state = overridden(state, OVERRIDES[event], now, settings)
+        else:
+            state = step(state, KINDS[event[0]], RESULTS[event[1]], now, settings)
+    return state
+
+
+@pytest.mark.parametrize(
+    ("events", "label", "awaited"),
+    [
+        ("f+ t+ a+ drain", "up", ""),
+        ("f+ t+ a+ drain f+ t+ a+ undrain", "pending", "fta"),
+        ("f+ t+ a+ drain undrain f+ a+", "pending", "t"),
+        ("f+ t+ a+ drain undrain f+ a+ t+", "up", ""),
+        ("f+ t+ a+ drain undrain f+ a+ t-", "pending", "t"),
+        ("f+ t+ a+ drain undrain f+ a+ t- t-", "down", "t"),
+        ("f+ t+ a+ drain undrain f+ a+ t- t- t+ t+", "up", ""),
+        # A pass during the drain is not part of the recovery.
+        ("f+ t+ a+ drain t- t- t+ undrain f+ a+ t+", "down", "t"),
+        # The agent worked before the drain, so it must work again.
+        ("f+ t+ a+ drain a? undrain f+ t+ a? a?", "pending", "a"),
+        # These checks could not tell before the drain either.
+        ("f+ t? a+ drain undrain f+ a+", "pending", "t"),
+        ("f+ t? a+ drain undrain f+ a+ t?", "up", ""),
+        ("f+ t? a+ drain undrain f+ a+ t- t-", "down", ""),
+        ("f+ tr t+ a+ drain undrain f+ a+ tr", "up", ""),
+        ("fl t? a? drain undrain", "unknown", "f"),
+        # A drain by the node's agent ends in the same way.
+        ("f+ t+ a+ ad a? a+", "pending", "fta"),
+        ("f+ t+ a+ ad a+ f+ t+ a+", "up", ""),
+        ("f+ t+ a+ ad drain a+", "up", ""),
+        ("f+ t+ a+ force undrain", "up", ""),
+    ],
+)
+def test_the_state_after_a_drain(events, label, awaited):
+    state = after(events)
+    assert (state.assessment.label, state.awaited) == (label, [KINDS[each] for each in awaited])
+
+
+def test_a_pending_target_has_no_vote_and_claims_nothing():
+    state = after("f+ t+ a+ drain undrain")
+    assert (state.assessment.vote, state.assessment.counts_as_healthy) == (None, False)
+    assert state.tested == []
+
+
+def test_a_transaction_that_keeps_a_target_out_is_repeated_soon():
+    state = after("f+ t+ a+ drain undrain f+ a+ t?")
+    assert next_seconds(state, CheckKind.TRANSACTION, SETTINGS) == 10
+
+
+def test_a_target_without_checks_returns_at_once():
+    unchecked = replace(SETTINGS, check=Check.NONE, transaction=None, agent=None)
+    assert after("drain undrain", unchecked).assessment.label == "up"
