@@ -20,8 +20,8 @@ def _is_filtered(recipient: str, world: "ServedNames") -> bool:
     """Return whether the recipient's domain has an MX host that this server manages."""
     domain = recipient.rpartition("@")[2]
     served = None if domain == recipient else world.contents(absolute(domain))
-    found = None if served is None else served.rrsets.get(b"", {}).get(MX)
-    exchanges = () if found is None else [rdata[2:].lower() for rdata in found.rdatas]
+    mx_rrset = None if served is None else served.rrsets.get(b"", {}).get(MX)
+    exchanges = () if mx_rrset is None else [rdata[2:].lower() for rdata in mx_rrset.rdatas]
     return any(
         name[:offset] in world.zones[name[offset:]].hosts
         for name in exchanges

@@ -51,7 +51,7 @@ class Change(NamedTuple):
 
 def advance_alerts(
     before: Mapping[Key, Alert],
-    found: Mapping[Key, float],
+    holding: Mapping[Key, float],
     unsure: Collection[Key],
     after_seconds: Callable[[Key], float],
     passed_seconds: float,
@@ -59,7 +59,7 @@ def advance_alerts(
 ) -> Change:
     """Advance the alerts by one evaluation.
 
-    - `found`: the conditions that currently hold, with their values.
+    - `holding`: the conditions that currently hold, with their values.
     - `unsure`: the alerts whose condition may still hold. They do not resolve, and a pending one
       keeps its age for up to CALM_SECONDS.
     - `after_seconds`: returns an alert's delay: how long its condition must hold before it fires.
@@ -69,7 +69,7 @@ def advance_alerts(
     So short outages in quick succession add up.
     """
     alerts: dict[Key, Alert] = {}
-    for key, value in found.items():
+    for key, value in holding.items():
         old = before.get(key)
         if old is None:
             alerts[key] = Alert(key, value, unix_now)
@@ -77,7 +77,7 @@ def advance_alerts(
             held = old.held_seconds + passed_seconds
             alerts[key] = replace(old, value=value, held_seconds=held, away_seconds=0.0)
     for key, old in before.items():
-        if key in found:
+        if key in holding:
             continue
         away = old.away_seconds + passed_seconds
         if old.told is not None:
@@ -87,7 +87,7 @@ def advance_alerts(
     waiting = {
         key: after_seconds(key) - each.held_seconds
         for key, each in alerts.items()
-        if each.told is None and key in found
+        if each.told is None and key in holding
     }
     leaving = {
         key: CALM_SECONDS - each.away_seconds

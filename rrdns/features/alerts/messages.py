@@ -103,23 +103,23 @@ class Conditions:
         """Return whether a rule is cluster-wide, so that only one member sends its alerts."""
         return name in self._rules and self._rules[name].shared
 
-    def evaluate(self, view: View, known: Collection[Key]) -> RuleResults:
+    def evaluate(self, view: View, active: Collection[Key]) -> RuleResults:
         """Evaluate all alert rules against the server's state.
 
-        `known` are the alerts that are already pending or firing. The result says which of them
+        `active` are the alerts that are already pending or firing. The result says which of them
         cannot be decided now, so that they do not resolve.
         """
         self._instance = self._instance or view.name
         if view.name == self._instance:
-            return self._evaluate(view, known, view.name)
-        keys = [with_instance(key, self._instance) for key in known]
+            return self._evaluate(view, active, view.name)
+        keys = [with_instance(key, self._instance) for key in active]
         values, unsure = self._evaluate(view, keys, self._instance)
         return RuleResults(
             {with_instance(key, view.name): value for key, value in values.items()},
             {with_instance(key, view.name) for key in unsure},
         )
 
-    def _evaluate(self, view: View, known: Collection[Key], instance: str) -> RuleResults:
+    def _evaluate(self, view: View, active: Collection[Key], instance: str) -> RuleResults:
         scrape = Scrape(view, uses(view.config), in_rotation(view))
         by_name = families(view)
 
@@ -141,14 +141,14 @@ class Conditions:
             for name, condition in self._conditions.items()
             for labels, value in condition.at(moment).items()
         }
-        active_rules = {name for name, _ in known} & self._unsure.keys()
+        active_rules = {name for name, _ in active} & self._unsure.keys()
         doubts = {name: self._unsure[name].at(moment) for name in active_rules}
-        self._seen = self._seen.intersection(known).union(holding)
+        self._seen = self._seen.intersection(active).union(holding)
         return RuleResults(
             holding,
             {
                 (name, labels)
-                for name, labels in known
+                for name, labels in active
                 if ((name, labels) not in self._seen and self._is_young(name, now))
                 or any(doubt <= labels for doubt in doubts.get(name, ()))
             },

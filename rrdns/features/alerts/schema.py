@@ -15,14 +15,14 @@ _MAILBOX = re.compile(r"[A-Za-z0-9_][A-Za-z0-9._+=~-]*(@.+)?")
 
 def mailbox(value: Tree) -> str:
     """Read a mail recipient: an address or a local user name. Raises ValueError."""
-    found = scalars.text(value)
-    if re.search(r"[^,\s]+[,;]\s*\S", found):
+    address = scalars.text(value)
+    if re.search(r"[^,\s]+[,;]\s*\S", address):
         raise ValueError("write several recipients as a list: [ops@example.com, root]")
-    if not _MAILBOX.fullmatch(found):
+    if not _MAILBOX.fullmatch(address):
         raise ValueError(
-            f"{scalars.shown(found)} is not a mail address: write it like ops@example.com"
+            f"{scalars.shown(address)} is not a mail address: write it like ops@example.com"
         )
-    return hostnames.recipient(value) if "@" in found else found
+    return hostnames.recipient(value) if "@" in address else address
 
 
 class HookModel(Model):

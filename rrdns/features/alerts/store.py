@@ -46,9 +46,9 @@ class AlertFile:
     def load(self) -> SavedAlerts:
         """Return the saved state, or an empty one if the file is missing or damaged."""
 
-        def make(found: Mapping[str, Any]) -> SavedAlerts:
-            alerts = [_restored(entry) for entry in found["alerts"]]
-            waiting = {str(hook): list(messages) for hook, messages in found["waiting"].items()}
+        def make(document: Mapping[str, Any]) -> SavedAlerts:
+            alerts = [_restored(entry) for entry in document["alerts"]]
+            waiting = {str(hook): list(messages) for hook, messages in document["waiting"].items()}
             return SavedAlerts({each.key: each for each in alerts}, waiting)
 
         return restored(self.path, make) or NOTHING
