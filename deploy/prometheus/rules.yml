@@ -16,7 +16,9 @@ groups:
           rrdns_node_healthy == 0 unless on (instance, node, role, address, port)
           rrdns_node_override == 1 unless on (instance, node, role, address, port)
           rrdns_check_failed{reason="agent_drain"} == 1 unless on (instance, node, role, address,
-          port) (rrdns_check_failed{check!="fast"} unless on (instance, node, role, address, port)
+          port) rrdns_node_full == 1 unless on (instance, node, role, address, port)
+          rrdns_node_unchecked == 1 unless on (instance, node, role, address, port)
+          (rrdns_check_failed{check!="fast"} unless on (instance, node, role, address, port)
           rrdns_check_failed{check="fast"})
         for: 20s
         labels: {severity: ticket}
@@ -74,7 +76,7 @@ groups:
         annotations:
           summary: "{{ $labels.node }}/{{ $labels.role }} ({{ $labels.address }}) does not filter"
           description: >-
-            The node accepted a test spam or test virus that it used to refuse. It is out of DNS
+            The node accepted a test spam or test virus that it used to reject. It is out of DNS
             unless its host is failing open. Look for a dead filter that the mail server bypasses.
           runbook: docs/troubleshooting.md#a-node-is-down
 
@@ -90,16 +92,64 @@ groups:
         annotations:
           summary: >-
             {{ $labels.node }}/{{ $labels.role }} ({{ $labels.address }}) fails the {{ $labels.check
-            }} check: {{ $labels.reason }}
+            }} check
           description: >-
             The address is out of DNS unless its host is failing open. `rrdns probe {{ $labels.node
             }}` shows the result of each check.
           runbook: docs/troubleshooting.md#a-node-is-down
 
+      - alert: RrdnsNodePending
+        expr: >-
+          rrdns_node_healthy == 0 unless on (instance, node, role, address, port)
+          rrdns_node_override == 1 unless on (instance, node, role, address, port)
+          rrdns_check_failed{reason="agent_drain"} == 1 unless on (instance, node, role, address,
+          port) rrdns_node_full == 1 and on (instance, node, role, address, port)
+          rrdns_node_unchecked == 1
+        for: 20s
+        labels: {severity: ticket}
+        annotations:
+          summary: >-
+            {{ $labels.node }}/{{ $labels.role }} ({{ $labels.address }}) has yet to pass its checks
+          description: >-
+            After a drain or a reload, an address stays out of DNS until it has passed each check.
+            `rrdns status` names the check that it is waiting for.
+          runbook: docs/troubleshooting.md#a-node-is-out-but-seems-healthy
+
+      - alert: RrdnsNodeOverloaded
+        expr: rrdns_node_full == 1
+        for: 20s
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.node }}/{{ $labels.role }} ({{ $labels.address }}) is overloaded"
+          description: >-
+            The node replies 421 to some connections. It stays in DNS, because the other nodes are
+            busy too. Raise the nodes' connection limits, or add a node.
+          runbook: docs/troubleshooting.md#a-node-defers-mail-and-is-still-in-dns
+
+      - alert: RrdnsMostNodesDown
+        expr: >-
+          count by (instance) (count by (instance, node) (rrdns_node_healthy == 0 unless on
+          (instance, node, role, address, port) rrdns_node_override == 1 unless on (instance, node,
+          role, address, port) rrdns_check_failed{reason="agent_drain"} == 1 unless on (instance,
+          node, role, address, port) rrdns_node_full == 1) unless on (instance, node)
+          (rrdns_node_healthy == 1 unless on (instance, node, role, address, port)
+          rrdns_node_unchecked == 1 or rrdns_node_full == 1)) > 0.5 * count by (instance) (count by
+          (instance, node) (rrdns_node_healthy))
+        for: 20s
+        labels: {severity: page}
+        annotations:
+          summary: "More than half of the nodes have failed"
+          description: >-
+            Any nodes that are left get all the mail. If the nodes fail in the same way, look for a
+            change that reached all of them, or for a fault in the check itself. `rrdns status`
+            shows the reason for each.
+          runbook: docs/troubleshooting.md#most-or-all-nodes-are-down
+
       - alert: RrdnsUnfilteredMail
         expr: >-
-          rrdns_check_warning{warning="unfiltered"} == 1 and on (instance, node, role, address,
-          port) rrdns_node_in_rotation == 1
+          (rrdns_check_warning{warning="unfiltered"} == 1 or rrdns_check_failed{reason="unfiltered"}
+          == 1) and on (instance, node, role, address, port) rrdns_node_in_rotation == 1 unless on
+          (instance, node, role, address, port) rrdns_check_failed{check="fast"}
         for: 20s
         labels: {severity: page}
         annotations:
@@ -107,9 +157,26 @@ groups:
             {{ $labels.node }}/{{ $labels.role }} ({{ $labels.address }}) does not filter and still
             receives mail
           description: >-
-            The node accepted a test spam or test virus that it used to refuse, and `unfiltered:
-            alert` keeps it in DNS. Repair its filter, or take it out with `rrdns node down {{
-            $labels.node }}`.
+            The node accepted a test spam or test virus that it used to reject. It is in DNS because
+            of `unfiltered: alert`, an override, the cluster's vote or a host that is failing open.
+            Repair its filter, or take it out with `rrdns node down {{ $labels.node }}`.
+          runbook: docs/troubleshooting.md#a-check-has-a-warning
+
+      - alert: RrdnsControlRejected
+        expr: >-
+          rrdns_check_warning{warning="control_rejected"} == 1 unless on (instance, node, role,
+          address, port) rrdns_node_override == 1 unless on (instance, node, role, address, port)
+          rrdns_check_failed{reason="agent_drain"} == 1
+        for: 20s
+        labels: {severity: page}
+        annotations:
+          summary: >-
+            {{ $labels.node }}/{{ $labels.role }} ({{ $labels.address }}) rejects a harmless test
+            message, so real mail may bounce
+          description: >-
+            All nodes have begun to reject the control message, so none is removed from DNS. Send a
+            real message now. If it arrives, the nodes reject only the check: look at the SPF and
+            DMARC records of its sender, and at block lists.
           runbook: docs/troubleshooting.md#a-check-has-a-warning
 
       - alert: RrdnsNodeFlapping
@@ -142,16 +209,17 @@ groups:
 
       - alert: RrdnsCheckWarning
         expr: >-
-          rrdns_check_warning{warning=~"rate_limited|greylisted|slow|agent_unreachable|command_warning|inconclusive"}
-          == 1 unless on (instance, node, role, address, port) rrdns_check_failed{check="fast"}
-          unless on (instance, node, role, address, port) rrdns_node_override == 1 unless on
-          (instance, node, role, address, port) rrdns_check_failed{reason="agent_drain"} == 1
+          rrdns_check_warning{warning!="unfiltered", warning!="never_refused",
+          warning!="control_rejected"} == 1 unless on (instance, node, role, address, port)
+          rrdns_check_failed{check="fast"} unless on (instance, node, role, address, port)
+          rrdns_node_override == 1 unless on (instance, node, role, address, port)
+          rrdns_check_failed{reason="agent_drain"} == 1
         for: 15m
         labels: {severity: ticket}
         annotations:
           summary: >-
             {{ $labels.node }}/{{ $labels.role }} ({{ $labels.address }}): the {{ $labels.check }}
-            check reports a warning: {{ $labels.warning }}
+            check has a warning
           description: >-
             The warning does not remove the node from DNS. Until its cause is fixed, {{
             $labels.instance }} may not notice if the node fails. `rrdns status` shows the details.

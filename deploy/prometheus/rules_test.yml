@@ -660,7 +660,7 @@ tests:
           - exp_labels: {severity: ticket, job: rrdns, instance: "ns1:9353", node: server3, role: primary, address: 192.0.2.31, port: "25", check: transaction, reason: unfiltered}
             exp_annotations:
               summary: "server3/primary (192.0.2.31) does not filter"
-              description: "The node accepted a test spam or test virus that it used to refuse. It is out of DNS unless its host is failing open. Look for a dead filter that the mail server bypasses."
+              description: "The node accepted a test spam or test virus that it used to reject. It is out of DNS unless its host is failing open. Look for a dead filter that the mail server bypasses."
               runbook: docs/troubleshooting.md#a-node-is-down
       - {eval_time: 0m, alertname: RrdnsNodeCheckFailed, exp_alerts: []}
       - eval_time: 3m
@@ -668,7 +668,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: ticket, job: rrdns, instance: "ns1:9353", node: server4, role: primary, address: 192.0.2.41, port: "25", check: agent, reason: agent_down}
             exp_annotations:
-              summary: "server4/primary (192.0.2.41) fails the agent check: agent_down"
+              summary: "server4/primary (192.0.2.41) fails the agent check"
               description: "The address is out of DNS unless its host is failing open. `rrdns probe server4` shows the result of each check."
               runbook: docs/troubleshooting.md#a-node-is-down
       - {eval_time: 3m, alertname: RrdnsNodeDown, exp_alerts: []}
@@ -725,6 +725,116 @@ tests:
               runbook: docs/troubleshooting.md#a-node-is-down
       - {eval_time: 3m, alertname: RrdnsNodeDown, exp_alerts: []}
 
+  - name: most nodes fail, and drained or overloaded ones do not count
+    interval: 1m
+    input_series:
+      - series: rrdns_node_healthy{job="rrdns", instance="ns1:9353", node="server1", role="primary", address="192.0.2.11", port="25"}
+        values: 1x15
+      - series: rrdns_node_healthy{job="rrdns", instance="ns1:9353", node="server2", role="primary", address="192.0.2.21", port="25"}
+        values: 0x15
+      - series: rrdns_node_healthy{job="rrdns", instance="ns1:9353", node="server3", role="primary", address="192.0.2.31", port="25"}
+        values: 1x2 0x12
+      - series: rrdns_node_healthy{job="rrdns", instance="ns1:9353", node="server3", role="primary", address="2001:db8::31", port="25"}
+        values: 1x15
+      - series: rrdns_node_unchecked{job="rrdns", instance="ns1:9353", node="server3", role="primary", address="2001:db8::31", port="25"}
+        values: 0x5 1x9
+      - series: rrdns_node_override{job="rrdns", instance="ns1:9353", node="server2", role="primary", address="192.0.2.21", port="25", state="down"}
+        values: _x9 1x2
+      - series: rrdns_node_full{job="rrdns", instance="ns1:9353", node="server2", role="primary", address="192.0.2.21", port="25"}
+        values: _x12 1x3
+    alert_rule_test:
+      - {eval_time: 2m, alertname: RrdnsMostNodesDown, exp_alerts: []}
+      # The second address of server3 works, until it can no longer be checked.
+      - {eval_time: 5m, alertname: RrdnsMostNodesDown, exp_alerts: []}
+      - eval_time: 8m
+        alertname: RrdnsMostNodesDown
+        exp_alerts:
+          - exp_labels: {severity: page, instance: "ns1:9353"}
+            exp_annotations:
+              summary: "More than half of the nodes have failed"
+              description: "Any nodes that are left get all the mail. If the nodes fail in the same way, look for a change that reached all of them, or for a fault in the check itself. `rrdns status` shows the reason for each."
+              runbook: docs/troubleshooting.md#most-or-all-nodes-are-down
+      - {eval_time: 11m, alertname: RrdnsMostNodesDown, exp_alerts: []}
+      - {eval_time: 15m, alertname: RrdnsMostNodesDown, exp_alerts: []}
+
+  - name: an overloaded node and a pending one are not reported as down
+    interval: 1m
+    input_series:
+      - series: rrdns_node_healthy{job="rrdns", instance="ns1:9353", node="server1", role="primary", address="192.0.2.11", port="25"}
+        values: 1 0x5
+      - series: rrdns_node_full{job="rrdns", instance="ns1:9353", node="server1", role="primary", address="192.0.2.11", port="25"}
+        values: _ 1x5
+      - series: rrdns_check_failed{job="rrdns", instance="ns1:9353", node="server1", role="primary", address="192.0.2.11", port="25", check="fast", reason="busy"}
+        values: _ 1x5
+      - series: rrdns_node_healthy{job="rrdns", instance="ns1:9353", node="server2", role="primary", address="192.0.2.21", port="25"}
+        values: 1 0x5
+      - series: rrdns_node_unchecked{job="rrdns", instance="ns1:9353", node="server2", role="primary", address="192.0.2.21", port="25"}
+        values: 0 1x5
+    alert_rule_test:
+      - {eval_time: 0m, alertname: RrdnsNodeOverloaded, exp_alerts: []}
+      - eval_time: 3m
+        alertname: RrdnsNodeOverloaded
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: rrdns, instance: "ns1:9353", node: server1, role: primary, address: 192.0.2.11, port: "25"}
+            exp_annotations:
+              summary: "server1/primary (192.0.2.11) is overloaded"
+              description: "The node replies 421 to some connections. It stays in DNS, because the other nodes are busy too. Raise the nodes' connection limits, or add a node."
+              runbook: docs/troubleshooting.md#a-node-defers-mail-and-is-still-in-dns
+      - {eval_time: 0m, alertname: RrdnsNodePending, exp_alerts: []}
+      - eval_time: 3m
+        alertname: RrdnsNodePending
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: rrdns, instance: "ns1:9353", node: server2, role: primary, address: 192.0.2.21, port: "25"}
+            exp_annotations:
+              summary: "server2/primary (192.0.2.21) has yet to pass its checks"
+              description: "After a drain or a reload, an address stays out of DNS until it has passed each check. `rrdns status` names the check that it is waiting for."
+              runbook: docs/troubleshooting.md#a-node-is-out-but-seems-healthy
+      - {eval_time: 3m, alertname: RrdnsNodeDown, exp_alerts: []}
+
+  - name: a node that does not filter is put into DNS
+    interval: 1m
+    input_series:
+      - series: rrdns_check_failed{job="rrdns", instance="ns1:9353", node="server1", role="primary", address="192.0.2.11", port="25", check="transaction", reason="unfiltered"}
+        values: 1x8
+      - series: rrdns_node_in_rotation{job="rrdns", instance="ns1:9353", node="server1", role="primary", address="192.0.2.11", port="25"}
+        values: 0x2 1x5
+    alert_rule_test:
+      - {eval_time: 2m, alertname: RrdnsUnfilteredMail, exp_alerts: []}
+      - eval_time: 5m
+        alertname: RrdnsUnfilteredMail
+        exp_alerts:
+          - exp_labels: {severity: page, job: rrdns, instance: "ns1:9353", node: server1, role: primary, address: 192.0.2.11, port: "25", check: transaction, reason: unfiltered}
+            exp_annotations:
+              summary: "server1/primary (192.0.2.11) does not filter and still receives mail"
+              description: "The node accepted a test spam or test virus that it used to reject. It is in DNS because of `unfiltered: alert`, an override, the cluster's vote or a host that is failing open. Repair its filter, or take it out with `rrdns node down server1`."
+              runbook: docs/troubleshooting.md#a-check-has-a-warning
+
+  - name: warnings about the control message
+    interval: 1m
+    input_series:
+      - series: rrdns_check_warning{job="rrdns", instance="ns1:9353", node="server1", role="primary", address="192.0.2.11", port="25", check="transaction", warning="control_rejected"}
+        values: _ 1x20
+      - series: rrdns_check_warning{job="rrdns", instance="ns1:9353", node="server2", role="primary", address="192.0.2.21", port="25", check="transaction", warning="control_never_accepted"}
+        values: 1x20
+    alert_rule_test:
+      - {eval_time: 0m, alertname: RrdnsControlRejected, exp_alerts: []}
+      - eval_time: 2m
+        alertname: RrdnsControlRejected
+        exp_alerts:
+          - exp_labels: {severity: page, job: rrdns, instance: "ns1:9353", node: server1, role: primary, address: 192.0.2.11, port: "25", check: transaction, warning: control_rejected}
+            exp_annotations:
+              summary: "server1/primary (192.0.2.11) rejects a harmless test message, so real mail may bounce"
+              description: "All nodes have begun to reject the control message, so none is removed from DNS. Send a real message now. If it arrives, the nodes reject only the check: look at the SPF and DMARC records of its sender, and at block lists."
+              runbook: docs/troubleshooting.md#a-check-has-a-warning
+      - eval_time: 18m
+        alertname: RrdnsCheckWarning
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: rrdns, instance: "ns1:9353", node: server2, role: primary, address: 192.0.2.21, port: "25", check: transaction, warning: control_never_accepted}
+            exp_annotations:
+              summary: "server2/primary (192.0.2.21): the transaction check has a warning"
+              description: "The warning does not remove the node from DNS. Until its cause is fixed, ns1:9353 may not notice if the node fails. `rrdns status` shows the details."
+              runbook: docs/troubleshooting.md#a-check-has-a-warning
+
   - name: warnings of checks
     interval: 1m
     input_series:
@@ -747,7 +857,7 @@ tests:
           - exp_labels: {severity: page, job: rrdns, instance: "ns1:9353", node: server1, role: primary, address: 192.0.2.11, port: "25", check: transaction, warning: unfiltered}
             exp_annotations:
               summary: "server1/primary (192.0.2.11) does not filter and still receives mail"
-              description: "The node accepted a test spam or test virus that it used to refuse, and `unfiltered: alert` keeps it in DNS. Repair its filter, or take it out with `rrdns node down server1`."
+              description: "The node accepted a test spam or test virus that it used to reject. It is in DNS because of `unfiltered: alert`, an override, the cluster's vote or a host that is failing open. Repair its filter, or take it out with `rrdns node down server1`."
               runbook: docs/troubleshooting.md#a-check-has-a-warning
       - {eval_time: 8m, alertname: RrdnsUnfilteredMail, exp_alerts: []}
       - {eval_time: 14m, alertname: RrdnsSampleNeverRefused, exp_alerts: []}
@@ -765,6 +875,6 @@ tests:
         exp_alerts:
           - exp_labels: {severity: ticket, job: rrdns, instance: "ns1:9353", node: server3, role: primary, address: 192.0.2.31, port: "25", check: agent, warning: agent_unreachable}
             exp_annotations:
-              summary: "server3/primary (192.0.2.31): the agent check reports a warning: agent_unreachable"
+              summary: "server3/primary (192.0.2.31): the agent check has a warning"
               description: "The warning does not remove the node from DNS. Until its cause is fixed, ns1:9353 may not notice if the node fails. `rrdns status` shows the details."
               runbook: docs/troubleshooting.md#a-check-has-a-warning

@@ -49,7 +49,7 @@ def status(path: str, as_json: bool, watch: bool, check: bool) -> None:
 
     The node table shows each address: its health state, whether it is in rotation (ANSWER), how
     often it was listed first in answers (FIRST), and its last health check result. The host table
-    shows the addresses in rotation, and `degraded` or `failopen` if too few of them are healthy.
+    shows the addresses in rotation, and "degraded" or "failing open" if too few are healthy.
 
     With --check, it prints one line and exits like a monitoring plugin: 0 OK, 1 WARNING,
     2 CRITICAL (also if the server is not running), 3 UNKNOWN.

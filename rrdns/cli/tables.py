@@ -15,12 +15,12 @@ from rrdns.cli.terminal import for_colours
 from rrdns.model.endpoints import Endpoint
 from rrdns.web.concerns import ADVICE, Level
 from rrdns.web.headline import headline
+from rrdns.web.node_concerns import is_well, state_text
 from rrdns.web.words import (
     age_text,
     checks_text,
     last_notify,
     last_transfer,
-    leads_of,
     left_text,
     result_text,
     standing,
@@ -36,7 +36,7 @@ SPARE_COLUMNS = ("FIRST", "SINCE", "LAST RESULT")
 # The minimum width of a table's last column, in characters.
 LAST_CHARACTERS = 12
 _LEVELS = {Level.OK: "green", Level.WARNING: "yellow", Level.CRITICAL: "red"}
-COLOURS = {"up": "green", "down": "red", "unknown": "yellow"}
+COLOURS = {"up": "green", "down": "red", "drained": "magenta", "forced up": "magenta"}
 
 
 def console() -> Console:
@@ -200,7 +200,7 @@ def _overrides(document: Document, now: float) -> Iterable[RenderableType]:
 def _nodes(document: Document, now: float, limit: int | None) -> Iterable[RenderableType]:
     nodes, leads = document["nodes"], _leads(document)
     if limit is not None and len(nodes) > limit:
-        nodes = sorted(nodes, key=_is_healthy)[:limit]
+        nodes = sorted(nodes, key=is_well)[:limit]
     cluster = document.get("cluster")
     yield _AdaptiveTable([_node(node, cluster, leads, now) for node in nodes])
     if more := len(document["nodes"]) - len(nodes):
@@ -226,29 +226,23 @@ def _node(
 
 
 def _count_unhealthy(nodes: Iterable[Document]) -> int:
-    return sum(not _is_healthy(node) for node in nodes)
-
-
-def _is_healthy(node: Document) -> bool:
-    return node["state"] == "up" and node["in_rotation"] and not node["override"]
+    return sum(not is_well(node) for node in nodes)
 
 
 def _state(node: Document) -> Text:
-    if node["override"]:
-        return Text(f"{node['state']} (override)", "magenta")
-    if node.get("held_out") or node.get("full"):
-        return Text("held out" if node["held_out"] else "full", "yellow")
-    return Text(node["state"], COLOURS.get(node["state"], ""))
+    word = state_text(node)
+    return Text(word, COLOURS.get(word, "yellow"))
 
 
 def _last(node: Document, now: float) -> str:
     last, checks = node["last"], checks_text(node)
     if last is None:
-        return checks or "not probed yet"
+        return checks or "not checked yet"
     milliseconds = sum(last["seconds"].values()) * 1000
     text = f"{result_text(last)} ({milliseconds:.0f} ms, {_age(last['at'], now)} ago)"
-    # Put warnings first, because a narrow terminal cuts off the end.
-    parts = (checks, text) if node.get("warnings") and not node["failed"] else (text, checks)
+    # Put the problem first, because a narrow terminal cuts off the end.
+    has_remark = node.get("warnings") or node.get("pending")
+    parts = (checks, text) if has_remark and not node["failed"] else (text, checks)
     return "; ".join(filter(None, parts))
 
 
@@ -258,7 +252,7 @@ def _hosts(document: Document, limit: int | None) -> Iterable[RenderableType]:
     if limit is not None and len(hosts) > limit:
         hosts = sorted(hosts, key=lambda host: not (host["failopen"] or host["degraded"]))[:limit]
     for host in hosts:
-        leads, addresses = leads_of(host), host["addresses"]
+        leads, addresses = _leads_of(host), host["addresses"]
         total = sum(leads.values())
         shown = ", ".join(
             f"{address} ({_share((leads.get(address, 0), total))})" for address in addresses
@@ -297,7 +291,8 @@ def _peers(document: Document) -> Iterable[RenderableType]:
 
 
 def _host_state(host: Document) -> Text:
-    words = [word for word in ("degraded", "failopen") if host[word]]
+    states = {"degraded": "degraded", "failopen": "failing open"}
+    words = [word for key, word in states.items() if host[key]]
     return Text(", ".join(words), "red") if words else Text("ok", "green")
 
 
@@ -305,12 +300,18 @@ def _leads(document: Document) -> dict[str, tuple[int, int]]:
     """Map each address to (answers that listed it first, all answers for its hosts)."""
     counts: dict[str, tuple[int, int]] = {}
     for host in document["hosts"]:
-        leads = leads_of(host)
+        leads = _leads_of(host)
         total = sum(leads.values())
         for address, count in leads.items():
             own, others = counts.get(address, (0, 0))
             counts[address] = own + count, others + total
     return counts
+
+
+def _leads_of(host: Document) -> Mapping[str, int]:
+    """Return how often each address was listed first: recently, or else since startup."""
+    recent: Mapping[str, int] = host.get("recent_leads", {})
+    return recent if any(recent.values()) else host["leads"]
 
 
 def _share(counts: tuple[int, int]) -> str:

@@ -211,6 +211,9 @@ def _merge_closest(events: list[Event]) -> None:
 
 def _problems(selection: Selection) -> Iterator[_Problem]:
     for choice in selection.choices:
+        if choice.is_full:
+            # It is in the answers, and takes what mail it can.
+            continue
         if choice.assessment.verdict is not Verdict.UP or choice.override or choice.is_held_out:
             yield _address_problem(choice)
     if selection.failopen or selection.degraded:

@@ -6,7 +6,7 @@ from typing import Any
 from rrdns.health.state import TargetState
 from rrdns.model.targets import CheckKind, ProbeResult, Target, TlsSession, Verdict
 from rrdns.web.metric_family import TARGET, Family, Rows, Scrape
-from rrdns.web.view import TargetUse, View
+from rrdns.web.view import TargetUse, View, exceptions
 from rrdns.web.words import result_text, warning_text
 
 
@@ -17,14 +17,16 @@ def check_entries(view: View, target: Target) -> dict[str, Any]:
         str(kind): {
             "state": str(each.verdict),
             "last": _result(view, kind, each.last, each.last_at),
+            # The failure keeps its own time while later results cannot tell.
+            "failure": _result(view, kind, each.failure, each.renewed_at or each.last_at),
         }
         for kind, each in state.checks.items()
     }
     # The result that explains the state: the failure of the first failed check.
-    kind, check = next(iter(state.failed.items()), (CheckKind.FAST, state.fast))
-    last = check.last if kind is CheckKind.FAST else check.failure
+    kind = next(iter(state.failed), CheckKind.FAST)
+    last = checks.get(kind, {}).get("last" if kind is CheckKind.FAST else "failure")
     return {
-        "last": _result(view, kind, last, check.last_at),
+        "last": last,
         "checks": checks,
         "failed": list(map(str, state.failed)),
         "pending": list(map(str, state.awaited)) if state.assessment.is_pending else [],
@@ -102,6 +104,11 @@ def _check_warning(scrape: Scrape) -> Rows:
             yield (*use.labels, str(kind), str(caution)), 1
 
 
+def _node_full(scrape: Scrape) -> Rows:
+    full = exceptions(scrape.view).full
+    return ((use.labels, 1) for use in scrape.uses if use in full)
+
+
 CHECK_FAMILIES = (
     Family("rrdns_check_success", "gauge",
            "Whether the transaction, agent or command check is up; absent while it is unknown.",
@@ -111,4 +118,7 @@ CHECK_FAMILIES = (
     Family("rrdns_check_warning", "gauge",
            "1 while a check has a problem that does not remove the address from DNS.",
            (*TARGET, "check", "warning"), _check_warning),
+    Family("rrdns_node_full", "gauge",
+           "1 while an address replies 421, but stays in DNS because the other nodes are busy too.",
+           TARGET, _node_full),
 )  # fmt: skip

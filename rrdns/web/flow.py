@@ -7,18 +7,14 @@ which addresses are returned but not whether they work.
 from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
+from rrdns.web.node_concerns import has_warning, is_unfiltered
+from rrdns.web.words import STEPS
+
 Document = Mapping[str, Any]
 
-# The steps of an SMTP session in reverse order. Each has its key, its display name, and whether
-# passing it proves that the node accepts mail.
-_STEPS: Final = (
-    ("rcpt", "RCPT TO", True),
-    ("mail", "MAIL FROM", True),
-    ("starttls", "STARTTLS", False),
-    ("ehlo", "EHLO", False),
-    ("banner", "the greeting", False),
-    ("tcp", "the TCP connection", False),
-)
+# The steps of an SMTP session in reverse order. Passing one of the first two proves that the node
+# accepts mail.
+_STEPS: Final = ("rcpt", "mail", "starttls", "ehlo", "banner", "tcp")
 _SAMPLES: Final = ("gtube", "eicar")
 
 
@@ -27,6 +23,13 @@ def flow_text(entries: Sequence[Document]) -> str:
     total = _count(entries)
     returned = [each for each in entries if each.get("in_rotation", True)]
     working = [each for each in returned if _works(each)]
+    if unfiltered := [each for each in returned if is_unfiltered(each)]:
+        if all(map(is_unfiltered, working)):
+            return "Mail is accepted, but not filtered: no node rejects the test spam or virus"
+        count = f"{_count(unfiltered)} of {_count(returned)} nodes in DNS"
+        return f"Some mail is accepted, but not filtered: the test spam or virus passes {count}"
+    if any(has_warning(each, "control_rejected") for each in returned):
+        return "Mail may bounce: the nodes have begun to reject a harmless test message"
     if not working:
         return _without_working_nodes(entries, returned)
     ipv4 = [each for each in returned if ":" not in each["address"]]
@@ -38,8 +41,7 @@ def flow_text(entries: Sequence[Document]) -> str:
         return "Mail flows slowly: every node that responds is overloaded"
     # Healthy backup nodes (of a higher tier) also count as up, although they are not in rotation.
     reserve = [each for each in entries if _works(each) and _is_reserve(each)]
-    nodes = f"{_count([*working, *reserve])} of {total} node{'' if total == 1 else 's'} up"
-    return _with_depth(nodes, working)
+    return _with_depth(working, reserve, total)
 
 
 def is_alarming(flow: str) -> bool:
@@ -78,8 +80,6 @@ def _is_reserve(entry: Document) -> bool:
 
 def _without_working_nodes(entries: Sequence[Document], returned: Sequence[Document]) -> str:
     total = _count(entries)
-    if any(_failed_only_by(each, "unfiltered") for each in returned):
-        return "Mail is accepted, but not filtered: no node refuses the spam or virus test messages"
     if any(_state(each) == "unknown" for each in returned):
         return "Cannot tell whether mail flows: no address in the answers has passed a check"
     if returned and all(map(_is_connect_timeout, returned)):
@@ -98,21 +98,34 @@ def _is_connect_timeout(entry: Document) -> bool:
     return last is not None and (last["result"], last["phase"]) == ("timeout", "connect")
 
 
-def _with_depth(nodes: str, working: Sequence[Document]) -> str:
-    """Return the status line, with the last SMTP step that all working addresses passed.
+def _with_depth(working: Sequence[Document], reserve: Sequence[Document], total: int) -> str:
+    """Return the status line, with the rejected samples or the last SMTP step that was passed.
 
-    The line says "Mail flows" only if passing that step proves that the nodes accept mail.
+    The line says "Mail flows" only if that proves that the nodes accept mail.
     """
+    up = [*working, *reserve]
+    nodes = f"{_count(up)} of {total} node{'' if total == 1 else 's'} up"
     if not any("tested" in each for each in working):
         # A server of an earlier release does not report which SMTP steps were tested.
         return f"Mail flows: {nodes}"
-    tested = [set(each["tested"]) for each in working if each["tested"]]
-    common = set.intersection(*tested) if tested else set()
-    if samples := [name.upper() for name in _SAMPLES if name in common]:
-        return f"Mail flows: {nodes}, filtering tested with {' and '.join(samples)}"
-    for step, name, shows_acceptance in _STEPS:
-        if step in common and shows_acceptance:
-            return f"Mail flows: {nodes}, tested up to {name}; filtering is not tested"
-        if step in common:
-            return f"{nodes}, tested up to {name}; whether they accept mail is not tested"
+
+    def passed(step: str) -> int:
+        """Count the nodes that passed a step on each of their addresses that is checked."""
+        checked = [each for each in up if each["tested"]]
+        return _count(checked) - _count([each for each in checked if step not in each["tested"]])
+
+    def extent(step: str) -> str:
+        return "" if passed(step) == _count(up) else f" on {passed(step)} of them"
+
+    if most := max(map(passed, _SAMPLES)):
+        samples = [each for each in _SAMPLES if passed(each) == most]
+        names = " and ".join(STEPS[each] for each in samples)
+        return f"Mail flows: {nodes}, filtering tested with {names}{extent(samples[0])}"
+    tested = [each["tested"] for each in working if each["tested"]]
+    for step in _STEPS if tested else ():
+        if all(step in each for each in tested):
+            depth = f"{nodes}, tested up to {STEPS[step]}{extent(step)}"
+            if step in _STEPS[:2]:
+                return f"Mail flows: {depth}; filtering is not tested"
+            return f"{depth}; whether they accept mail is not tested"
     return f"{nodes}, but not verified by an SMTP check"

@@ -20,8 +20,8 @@ Document = Mapping[str, Any]
 class Headline(NamedTuple):
     """Whether mail flows, and the problems to report, worst first.
 
-    `beside` is the highest severity of the problems that are not about mail flow. The function
-    `others` yields those problems; they are not in `concerns`.
+    `beside` is the highest severity of what is not in `concerns`: an alarming `flow`, and the
+    problems that the function `others` yields.
     """
 
     flow: str
@@ -37,18 +37,22 @@ class Headline(NamedTuple):
 def headline(document: Document, now: float) -> Headline:
     """Return the summary of a status; ages are relative to `now` (unix seconds)."""
     nodes = document["nodes"]
-    known = filters.filters(nodes)
-    down = [each for each in known if each.is_down]
+    machines = filters.filters(nodes)
+    down = [each for each in machines if each.is_down]
     concerns = [Concern(Level.CRITICAL, text) for text in _of_server(document)]
     is_blind = document.get("blind", filters.is_blind(nodes)) and "cluster" not in document
     if refusal := filters.refused_greeting(nodes):
         concerns.append(Concern(Level.CRITICAL, refusal))
     else:
-        concerns += filters.down(down, len(down) == len(known), now)
-        concerns += filters.partly_down([each for each in known if not each.is_down])
+        is_all = len(down) == len(machines)
+        concerns += [] if is_all else filters.most_failed(machines, now)
+        concerns += filters.down(down, is_all, now)
+        concerns += filters.partly_down([each for each in machines if not each.is_down])
         concerns += [] if is_blind and concerns else filters.unchecked(nodes)
         concerns += filters.blocked(nodes)
-    concerns += filters.forced(nodes)
+    concerns += filters.overruled(nodes)
+    concerns += filters.pending(nodes, now)
+    concerns += filters.warnings(nodes)
     concerns += filters.full(nodes)
     concerns += filters.flapping(nodes, now)
     concerns += filters.seen_elsewhere(document)
@@ -56,18 +60,20 @@ def headline(document: Document, now: float) -> Headline:
     concerns += _invalid_certificates(nodes)
     concerns += _signed_zones(document)
     concerns += _state_files(document)
+    beside = max((each.level for each in others(document)), default=Level.OK)
     if document["hosts"] and all(host.get("withheld") for host in document["hosts"]):
         flow = "Mail does not flow: the MX host names are not being served"
-    elif not known:
+    elif not machines:
         flow = "This server has no nodes to check"
     elif is_blind or refusal:
-        none = f"none of its {len(known)} nodes" if len(known) > 1 else "no node"
+        none = f"none of its {len(machines)} nodes" if len(machines) > 1 else "no node"
         flow = f"Cannot tell whether mail flows: this server can check {none}"
     else:
         flow = flow_text(nodes)
-        if not is_alarming(flow):
+        if is_alarming(flow):
+            beside = max(beside, Level.WARNING)
+        else:
             flow = broken_flow(document) or flow
-    beside = max((each.level for each in others(document)), default=Level.OK)
     return Headline(flow, tuple(sorted(concerns, key=lambda each: -each.level)), beside)
 
 
@@ -152,4 +158,4 @@ def _names(hosts: Sequence[Document]) -> str:
     families: dict[str, list[str]] = {}
     for host in hosts:
         families.setdefault(host["host"].removesuffix("."), []).append(host["family"])
-    return abridged([f"{name} ({', '.join(found)})" for name, found in families.items()], SHOWN)
+    return abridged([f"{name} ({', '.join(each)})" for name, each in families.items()], SHOWN)

@@ -71,6 +71,7 @@ def recent_events(history: History, now: float) -> Iterator[str]:
         state = state_html(_STYLES[event.subject.kind][0], kind)
         rows.append((f"{start} UTC", state, escape(subject), duration, escape(reason)))
     yield "<h2>Recent events</h2>\n"
-    yield from html_table(("start", "event", "node or host", "duration", "reason"), rows)
+    headers = ("start", "event", "node or host", "duration", "reason")
+    yield from html_table(headers, rows, "plain events")
     if (older := len(events) - _RECENT_EVENTS) > 0:
         yield f'<p class="soft">{older} more in the last 30 days: run rrdns history.</p>\n'

@@ -1,65 +1,56 @@
-"""The status page's cards: one per MX host, with how often each address was listed first."""
+"""The status page's cards: one per MX name, with the addresses that it returns now."""
 
-from collections.abc import Container, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from html import escape
+from itertools import groupby
 from typing import Any, Final
 
-from rrdns.web.words import leads_of
+from rrdns.model.abridged import abridged
+from rrdns.model.targets import Family
+from rrdns.web.html_table import state_html
+from rrdns.web.node_concerns import SHOWN, state_text
 
 Document = dict[str, Any]
 
-_FOLDED_SHARES: Final = 8
+_FOLDED_ADDRESSES: Final = 8
+_CSS_CLASSES: Final = {"up": "up", "down": "down", "drained": "forced", "forced up": "forced"}
 
 
-def card(host: Document, down: Container[str]) -> str:
-    """Return the HTML card of an MX host; `down` has the addresses that are down."""
-    leads = leads_of(host)
-    total = sum(leads.values())
-    out = {address: count for address, count in leads.items() if address not in host["addresses"]}
-    answered = {address: count for address, count in leads.items() if address not in out}
-    if len(leads) <= _FOLDED_SHARES:
-        body = _share(leads, total, out, down)
-    else:
-        body = _share(out, total, out, down)
-        words = f"{len(answered)} addresses"
-        if total and answered:
-            shares = [100 * count / total for count in answered.values()]
-            words += f", {min(shares):.1f} to {max(shares):.1f}\u00a0% each"
-        place = escape(host["host"] + host["family"])
-        body += (
-            f'<details id="{place}"><summary>{words}</summary>'
-            f"{_share(answered, total, out, down)}</details>"
-        )
+def cards(hosts: Sequence[Document], nodes: Sequence[Document]) -> Iterator[str]:
+    """Yield the HTML card of each MX name; the arguments are from the status JSON."""
+    entries = {entry["address"]: entry for entry in reversed(nodes)}
+    for name, families in groupby(hosts, lambda host: host["host"]):
+        body = "".join(_family(host, entries) for host in families)
+        yield f'<section class="card"><h3>{escape(name.removesuffix("."))}</h3>{body}</section>\n'
+
+
+def _family(host: Document, entries: Mapping[str, Document]) -> str:
+    family, addresses = Family(host["family"]).text, host["addresses"]
+    body = f"<ul>{''.join(_address(entries[address]) for address in addresses)}</ul>"
+    if len(addresses) > _FOLDED_ADDRESSES:
+        summary = f"<summary>{len(addresses)} {family} addresses</summary>"
+        body = f'<details id="{escape(host["host"])}{family}">{summary}{body}</details>'
+    if not addresses:
+        body = f'<p class="soft">no {family} address is returned</p>'
+    # The keys of `leads` are all addresses of the host, whether it returns them or not.
+    elif left_out := [address for address in host["leads"] if address not in addresses]:
+        body += f'<p class="soft">left out: {breakable(abridged(left_out, SHOWN))}</p>'
     if host["failopen"]:
-        body += '<p class="soft">failing open: too few addresses are healthy</p>'
-    if not host["addresses"]:
-        body += '<p class="soft">no records: senders use the other address family</p>'
-    words = f"{total:,} answer{'' if total == 1 else 's'}"
-    return (
-        f'<section class="card"><h3>{escape(host["host"])}'
-        f' <span class="soft">{host["family"]}, {words}</span></h3>{body}</section>\n'
-    )
+        body += f"<p>failing open: too few {family} addresses are healthy</p>"
+    return body
 
 
-def _share(leads: Mapping[str, int], total: int, out: Container[str], down: Container[str]) -> str:
-    rows = "".join(
-        _lead(address, count, total, out=address in out, down=address in down)
-        for address, count in leads.items()
-    )
-    return f'<div class="share">{rows}</div>' if rows else ""
-
-
-def _lead(address: str, count: int, total: int, *, out: bool, down: bool) -> str:
-    percent = 100 * count / total if total else 0
+def _address(entry: Document) -> str:
     # An address can be down and still be returned: if all addresses fail, the host fails open.
-    state = ' <span class="state down">down</span>' if down and not out else ""
-    return (
-        f'<span class="address{" out" if out else ""}">{breakable(address)}{state}</span>'
-        f"<b>{percent:.0f}\u00a0%</b>"
-        f'<svg viewBox="0 0 100 4" preserveAspectRatio="none" aria-hidden="true">'
-        f'<rect width="100" height="4"/>'
-        f'<rect class="{"down" if down else "up"}" width="{percent:.1f}" height="4"/></svg>'
-    )
+    state = "" if state_text(entry) == "up" else f" {node_state(entry)}"
+    node = f'<span class="soft">{escape(entry["node"])}</span>'
+    return f"<li>{breakable(entry['address'])} {node}{state}</li>"
+
+
+def node_state(entry: Document) -> str:
+    """Return the state of an address as coloured HTML."""
+    word = state_text(entry)
+    return state_html(_CSS_CLASSES.get(word, "unknown"), word)
 
 
 def breakable(text: str) -> str:

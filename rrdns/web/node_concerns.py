@@ -10,11 +10,22 @@ from typing import Any, NamedTuple
 
 from rrdns.model.abridged import abridged
 from rrdns.web.concerns import Concern, Level
-from rrdns.web.words import hold_text, result_text, since_text, votes_text
+from rrdns.web.words import (
+    age_text,
+    hold_text,
+    pending_text,
+    result_text,
+    since_text,
+    state_reason,
+    warnings_of,
+)
 
 Document = Mapping[str, Any]
 
 SHOWN = 3
+# A node that has waited this long for its checks after a drain or a reload counts as failed. The
+# alerts wait as long.
+_PENDING_SECONDS = 20.0
 
 
 class Filter(NamedTuple):
@@ -31,34 +42,62 @@ class Filter(NamedTuple):
 
 def filters(nodes: Iterable[Document]) -> list[Filter]:
     """Group the `nodes` entries of a status, one per address, by node."""
-    found: dict[str, list[Document]] = {}
+    by_node: dict[str, list[Document]] = {}
     for entry in nodes:
-        found.setdefault(entry["node"], []).append(entry)
-    return [Filter(name, entries) for name, entries in found.items()]
+        by_node.setdefault(entry["node"], []).append(entry)
+    return [Filter(name, entries) for name, entries in by_node.items()]
 
 
-def down(down: Sequence[Filter], is_all: bool, now: float) -> Iterator[Concern]:
-    """Yield which nodes are down, since when and why; the most recent first."""
-    found: dict[tuple[str, Level], list[str]] = {}
-    for each in sorted(down, key=lambda each: -_since(each)):
-        since, override = since_text(_since(each), now), each.entries[0]["override"]
-        level = Level.CRITICAL if is_all else Level.WARNING
-        if override and all(entry["override"] for entry in each.entries):
-            why = f": {override['reason']}" if override["reason"] else ""
-            text = f"drained by an operator {since}{why}"
-            level = Level.CRITICAL if is_all else Level.OK
-        elif all(map(_is_kept_out, each.entries)):
-            text = f"not in rotation{_why(each.entries)}"
-        else:
-            text = f"down {since}{_why(each.entries)}"
-        found.setdefault((text, level), []).append(each.name)
-    for (text, level), names in islice(found.items(), SHOWN):
-        yield Concern(
-            level, f"{abridged(names, SHOWN)} {'is' if len(names) == 1 else 'are'} {text}"
-        )
-    if more := sum(map(len, islice(found.values(), SHOWN, None))):
-        level = max(level for _, level in found)
-        yield Concern(level, f"{more} more node{' is' if more == 1 else 's are'} down")
+# --- what a status entry says about its address ---------------------------------------------------
+
+
+def _failure(entry: Document, check: str, reason: str) -> Document | None:
+    """Return the result that holds a check down, if it has this reason."""
+    state = entry.get("checks", {}).get(check, {})
+    # Servers of earlier releases send only the last result.
+    failure: Document | None = state.get("failure", state.get("last"))
+    return failure if failure and failure["result"] == reason else None
+
+
+def agent_drain(entry: Document) -> Document | None:
+    """Return the agent's report that drains an address; it stands while the agent is off."""
+    return _failure(entry, "agent", "agent_drain")
+
+
+def is_drained(entry: Document) -> bool:
+    """Return whether an operator or the node's agent has taken an address out."""
+    return entry["state"] == "down" and bool(entry["override"] or agent_drain(entry))
+
+
+def has_warning(entry: Document, code: str) -> bool:
+    """Return whether any check of an address has this warning."""
+    return any(each["warning"] == code for each in entry.get("warnings", ()))
+
+
+def is_unfiltered(entry: Document) -> bool:
+    """Return whether an address accepts a sample that it used to reject."""
+    if "fast" in entry.get("failed", ()):
+        return False
+    return has_warning(entry, "unfiltered") or bool(_failure(entry, "transaction", "unfiltered"))
+
+
+def is_well(entry: Document) -> bool:
+    """Return whether an address is in DNS, and nothing about it needs attention."""
+    remarks = entry["override"] or entry.get("failed") or entry.get("warnings")
+    return entry["state"] == "up" and entry["in_rotation"] and not remarks
+
+
+def state_text(entry: Document) -> str:
+    """Return the state of an address in a word or two."""
+    if entry["override"] or is_drained(entry):
+        return "drained" if entry["state"] == "down" else "forced up"
+    if entry.get("held_out") or entry.get("full"):
+        return "held out" if entry["held_out"] else "overloaded"
+    return "pending" if _is_pending(entry) else str(entry["state"])
+
+
+def _is_pending(entry: Document) -> bool:
+    return entry["state"] == "unknown" and bool(entry.get("pending"))
 
 
 def _is_out(entry: Document) -> bool:
@@ -73,14 +112,108 @@ def _is_kept_out(entry: Document) -> bool:
     return is_up and last is not None and last["result"] == "tls"
 
 
-def forced(nodes: Iterable[Document]) -> Iterator[Concern]:
-    """Yield the nodes that an override keeps in rotation although their health checks fail."""
-    kept = [one for one in nodes if one["state"] == "up" and one["override"] and one["last"]]
-    if found := dict.fromkeys(one["node"] for one in kept if one["last"]["result"] != "ok"):
-        names = abridged([*found], SHOWN)
-        yield Concern(
-            Level.WARNING, f"forced up by an override although health checks fail: {names}"
-        )
+# --- the messages ---------------------------------------------------------------------------------
+
+
+def _grouped(concerns: Iterable[tuple[str, Concern]], rest: str) -> Iterator[Concern]:
+    """Yield each concern once, after the names of its nodes, worst first.
+
+    A text starts with the verb for one node, or with a colon. Concerns beyond the first SHOWN are
+    replaced by `rest` and their nodes' names.
+    """
+    nodes: dict[Concern, dict[str, None]] = {}
+    for name, concern in sorted(concerns, key=lambda each: -each[1].level):
+        nodes.setdefault(concern, {})[name] = None
+    for (level, text), names in islice(nodes.items(), SHOWN):
+        verb, _, after = text.partition(" ")
+        verb = verb if len(names) == 1 else {"is": "are", "was": "were"}.get(verb, verb)
+        subject = abridged([*names], SHOWN) + ("" if verb == ":" else " ")
+        yield Concern(level, f"{subject}{verb} {after}")
+    if hidden := [*nodes][SHOWN:]:
+        names = {name: None for concern in hidden for name in nodes[concern]}
+        yield Concern(hidden[0].level, f"{rest}: {abridged([*names], SHOWN)}")
+
+
+def down(down: Sequence[Filter], is_all: bool, now: float) -> Iterator[Concern]:
+    """Yield which nodes are down or drained, since when and why; the most recent first."""
+    failed, drained = [], []
+    for node in sorted(down, key=lambda each: -_since(each)):
+        if all(map(is_drained, node.entries)):
+            text = f"was {_drain_text(node.entries[0])} ({age_text(now - _since(node))} ago)"
+            drained.append((node.name, Concern(Level.CRITICAL if is_all else Level.OK, text)))
+            continue
+        is_unfit = all(map(_is_kept_out, node.entries))
+        state = "not in rotation" if is_unfit else f"down {since_text(_since(node), now)}"
+        text = f"is {state}{_why(each for each in node.entries if not is_drained(each))}"
+        failed.append((node.name, Concern(Level.CRITICAL if is_all else Level.WARNING, text)))
+    yield from _grouped(failed, "also down")
+    yield from _grouped(drained, "also drained")
+
+
+def _drain_text(entry: Document) -> str:
+    if (report := agent_drain(entry)) and not entry["override"]:
+        return result_text(report)
+    return f"drained by an operator: {entry['override']['reason']}".removesuffix(": ")
+
+
+def most_failed(nodes: Sequence[Filter], now: float) -> Iterator[Concern]:
+    """Yield a concern if more than half of the nodes have failed; as the alert RrdnsMostNodesDown.
+
+    A node has failed if one of its addresses has, and no other is known to work.
+    """
+
+    def has_failed(entry: Document) -> bool:
+        is_down = entry["state"] == "down" and not is_drained(entry) and not entry.get("full")
+        return is_down or _is_overdue(entry, now)
+
+    failed = sum(
+        any(map(has_failed, node.entries))
+        and not any(entry["state"] == "up" or entry.get("full") for entry in node.entries)
+        for node in nodes
+    )
+    if 2 * failed > len(nodes):
+        yield Concern(Level.CRITICAL, f"most nodes have failed: {failed} of {len(nodes)}")
+
+
+def _is_overdue(entry: Document, now: float) -> bool:
+    return _is_pending(entry) and now - entry["since"] >= _PENDING_SECONDS
+
+
+def pending(nodes: Iterable[Document], now: float) -> Iterator[Concern]:
+    """Yield the nodes that have yet to pass a check after a drain or a reload."""
+    concerns = []
+    for entry in filter(_is_pending, nodes):
+        level = Level.WARNING if _is_overdue(entry, now) else Level.OK
+        where = "" if entry["in_rotation"] else f"out of DNS {since_text(entry['since'], now)}, "
+        concerns.append((entry["node"], Concern(level, f"is {where}{pending_text(entry)}")))
+    return _grouped(concerns, "also waiting to pass a check")
+
+
+def overruled(nodes: Iterable[Document]) -> Iterator[Concern]:
+    """Yield the nodes that fail this server's checks, but are up by an override or by a vote."""
+    concerns = []
+    for entry in nodes:
+        # Servers of earlier releases do not send "failed".
+        is_failing = entry.get("failed", entry.get("probed", entry)["state"] == "down")
+        if entry["state"] == "up" and is_failing:
+            how = "forced up by an override" if entry["override"] else "up by the cluster's vote"
+            text = f"is {how}, although this server's checks fail{_why([entry])}"
+            concerns.append((entry["node"], Concern(Level.WARNING, text)))
+    return _grouped(concerns, "also up although checks fail")
+
+
+def warnings(nodes: Iterable[Document]) -> Iterator[Concern]:
+    """Yield the warnings of the checks, and the nodes in DNS that have stopped filtering."""
+    concerns = []
+    for entry in nodes:
+        name = entry["node"]
+        if is_unfiltered(entry) and entry["in_rotation"]:
+            concerns.append((name, Concern(Level.CRITICAL, "is in DNS and not filtering mail")))
+        # A drained node may be switched off, and its agent with it.
+        for (_, code), text in () if is_drained(entry) else warnings_of(entry).items():
+            level = Level.CRITICAL if code == "control_rejected" else Level.WARNING
+            concerns.append((name, Concern(level, f": {text}")))
+    return _grouped(concerns, "more warnings (see the list of nodes)")
 
 
 def full(nodes: Iterable[Document]) -> Iterator[Concern]:
@@ -115,32 +248,25 @@ def _since(of: Filter) -> float:
     return max(float(entry["since"]) for entry in of.entries)
 
 
-def partly_down(known: Sequence[Filter]) -> Iterator[Concern]:
+def partly_down(nodes: Sequence[Filter]) -> Iterator[Concern]:
     """Yield the addresses that are down on nodes that still have working addresses."""
-    found = [
+    failed = [
         entry
-        for each in known
-        for entry in each.entries
-        if entry["state"] == "down" and not entry["override"] and not entry.get("full")
+        for node in nodes
+        for entry in node.entries
+        if entry["state"] == "down" and not is_drained(entry) and not entry.get("full")
     ]
-    if found:
-        places = abridged([f"{one['node']}/{one['role']} {one['address']}" for one in found], SHOWN)
-        what = "one address is" if len(found) == 1 else f"{len(found)} addresses are"
-        yield Concern(Level.WARNING, f"{what} down on nodes that are otherwise up: {places}")
+    if failed:
+        places = [f"{one['node']}/{one['role']} {one['address']}" for one in failed]
+        what = "one address is" if len(failed) == 1 else f"{len(failed)} addresses are"
+        text = f"{what} down on nodes that are otherwise up: {abridged(places, SHOWN)}"
+        yield Concern(Level.WARNING, text)
 
 
 def _why(entries: Iterable[Document]) -> str:
-    """Return the most common result of the latest health checks, as a suffix: ``: RESULT``."""
-    results = Counter(
-        # If this server could not run the check, show the cluster's votes: peers may reach the
-        # node.
-        votes_text(one["votes"])
-        if one["last"]["result"] == "local" and one.get("votes")
-        else result_text(one["last"])
-        for one in entries
-        if one["last"] is not None
-    )
-    return f": {results.most_common(1)[0][0]}" if results else ""
+    """Return the most common reason why these addresses are not healthy, as ``: REASON``."""
+    reasons = Counter(filter(None, map(state_reason, entries)))
+    return f": {reasons.most_common(1)[0][0]}" if reasons else ""
 
 
 def _is_lost(entry: Document) -> bool:
@@ -168,24 +294,24 @@ def is_blind(nodes: Sequence[Document]) -> bool:
 
 def unchecked(nodes: Sequence[Document]) -> Iterator[Concern]:
     """Yield how many addresses cannot be checked because of a local error."""
-    if found := _local(nodes):
+    if local := _local(nodes):
         level = Level.CRITICAL if is_blind(nodes) else Level.WARNING
-        count = f"{len(found)} of {len(nodes)} addresses"
-        yield Concern(level, f"this server cannot check {count}{_why(found)}")
+        count = f"{len(local)} of {len(nodes)} addresses"
+        yield Concern(level, f"this server cannot check {count}: {local[0]['last']['text']}")
 
 
 def seen_elsewhere(document: Document) -> Iterator[Concern]:
     """Yield the nodes that cannot be checked from here, and that peers omit from their answers."""
     unseen = {one["address"]: one["node"] for one in _local(document["nodes"])}
     for server in document.get("other_servers", ()):
-        found = {
+        omitted = {
             unseen[address]
             for each in server["differences"]
             if each["kind"] == "host"
             for address in unseen.keys() & _words(each["here"]) - _words(each["there"])
         }
-        if found:
-            names, address = abridged(sorted(found), SHOWN), server["address"]
+        if omitted:
+            names, address = abridged(sorted(omitted), SHOWN), server["address"]
             text = (
                 f"{names} may be down: it cannot be checked from this server, and the peer"
                 f" {address} leaves it out of its answers"

@@ -19,8 +19,9 @@ from rrdns.model.targets import endpoint_text
 from rrdns.web.concerns import ADVICE, Level
 from rrdns.web.headline import Headline, headline
 from rrdns.web.history_html import LEGEND, recent_events, timeline_svg
-from rrdns.web.host_cards import breakable, card
-from rrdns.web.html_table import html_table, state_html
+from rrdns.web.host_cards import breakable, cards, node_state
+from rrdns.web.html_table import html_table
+from rrdns.web.node_concerns import is_well
 from rrdns.web.view import View
 from rrdns.web.words import checks_text, hold_text, result_text, votes_text
 
@@ -61,10 +62,8 @@ def render(
     yield from _banners(summary)
     yield from _nodes(nodes, view.history, view.unix_now)
     yield from recent_events(view.history, view.unix_now)
-    down = {node["address"] for node in nodes if node["state"] == "down"}
-    yield '<h2>MX hosts: address listed first in recent answers</h2>\n<div class="hosts">\n'
-    for host in hosts:
-        yield card(host, down)
+    yield '<h2>Addresses that each MX name returns now</h2>\n<div class="hosts">\n'
+    yield from cards(hosts, nodes)
     yield "</div>\n"
     for feature in view.features:
         yield from feature.html(view.unix_now)
@@ -125,8 +124,8 @@ def _begin(summary: Document, first: Headline) -> Iterator[str]:
 
 
 def _nodes(entries: Sequence[Document], history: History, now: float) -> Iterator[str]:
-    troubled = [entry for entry in entries if not _is_well(entry)]
-    well = [entry for entry in entries if _is_well(entry)]
+    troubled = [entry for entry in entries if not is_well(entry)]
+    well = [entry for entry in entries if is_well(entry)]
     yield f"<h2>Nodes</h2>\n{LEGEND}"
     if len(entries) <= _FOLDED_NODES:
         yield from _table(entries, history, now)
@@ -145,10 +144,6 @@ def _nodes(entries: Sequence[Document], history: History, now: float) -> Iterato
                 yield f'<p class="soft">{more} more: see /api/v1/status.</p>\n'
             yield "</details>\n"
             free_rows = max(0, -more)
-
-
-def _is_well(entry: Document) -> bool:
-    return entry["state"] == "up" and entry["in_rotation"] and not entry["override"]
 
 
 def _table(entries: Iterable[Document], history: History, now: float) -> Iterator[str]:
@@ -205,20 +200,17 @@ def _banner(kind: str, title: str, text: str) -> str:
 
 def _node(entry: Document, history: History, now: float) -> Sequence[str]:
     place = Place(entry["node"], entry["role"], entry["address"], entry["port"])
-    state = state_html(entry["state"], entry["state"])
-    if entry["override"] is not None:
-        state = state_html("forced", "drained" if entry["state"] == "down" else "forced up")
     rotation = "in rotation" if entry["in_rotation"] else "not in rotation"
     if entry["held_out"]:
         rotation = f"flapping, {hold_text(entry['held_out'], now)}"
     elif entry["full"]:
-        rotation += ": overloaded, but so are the other nodes"
+        rotation += ", because the other nodes are busy too"
     if "votes" in entry:
         rotation += f"; {votes_text(entry['votes'])}"
     return (
         f'{escape(entry["node"])} <span class="soft">{escape(entry["role"])}</span>',
         _endpoint(entry["address"], entry["port"]),
-        f'{state} <span class="soft">{escape(rotation)}</span>',
+        f'{node_state(entry)} <span class="soft">{escape(rotation)}</span>',
         age(now - entry["since"]),
         timeline_svg(history.timeline(place, now)),
         f"{_last(entry['last'], now)}{_checks(entry)}",

@@ -175,16 +175,6 @@ def tested_text(steps: Iterable[str]) -> str:
     return f"passed {', '.join(STEPS.get(step, step) for step in steps)}"
 
 
-def leads_of(host: Mapping[str, Any]) -> Mapping[str, int]:
-    """Return how often each address was listed first in a host's answers in the last minutes.
-
-    For a host without recent queries, the counts are since the server's start.
-    """
-    recent: Mapping[str, int] = host.get("recent_leads", {})
-    leads: Mapping[str, int] = host["leads"]
-    return recent if any(recent.values()) else leads
-
-
 def votes_text(votes: Mapping[str, str], members: int = 0) -> str:
     """Return how the servers of a cluster see an address: ``ns1, ns3 up; ns2 down``.
 
@@ -206,13 +196,13 @@ def standing(entry: Mapping[str, Any]) -> str:
 
 def last_transfer(entry: Mapping[str, Any], now: float) -> str:
     """Describe a secondary's last zone transfer."""
-    found = entry["last_transfer"]
-    if found is None:
+    transfer = entry["last_transfer"]
+    if transfer is None:
         return "none since startup"
-    return f"{found['zone']} serial {found['serial']}, {age_text(now - found['at'])} ago"
+    return f"{transfer['zone']} serial {transfer['serial']}, {age_text(now - transfer['at'])} ago"
 
 
 def last_notify(entry: Mapping[str, Any], now: float) -> str:
     """Describe the result of the last NOTIFY to a secondary."""
-    found = entry["last_notify"]
-    return "none" if found is None else f"{found['result']}, {age_text(now - found['at'])} ago"
+    notify = entry["last_notify"]
+    return "none" if notify is None else f"{notify['result']}, {age_text(now - notify['at'])} ago"

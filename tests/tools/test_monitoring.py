@@ -121,6 +121,7 @@ def test_the_dashboard_shows_every_error_metric() -> None:
         "rrdns_probe_success",
         "rrdns_check_success",
         "rrdns_node_in_rotation",
+        "rrdns_node_full",
         "rrdns_table_generation",
         "rrdns_config_last_reload_success_timestamp_seconds",
     }

@@ -6,12 +6,13 @@ Such an outage raises one alert for every address, and two for every host.
 from collections.abc import Iterable, Mapping
 from typing import Any, Final
 
-from rrdns.web.words import result_text
+from rrdns.web.words import state_reason
 
 # The names of the alerts that a notification about a total outage replaces with one summary.
 OUTAGE_RULES: Final = frozenset({
-    "RrdnsFailOpen", "RrdnsHostDegraded", "RrdnsNodeCheckFailed", "RrdnsNodeDown",
-    "RrdnsNodeNotFiltering", "RrdnsNodeRefusesMail", "RrdnsNodeStalls",
+    "RrdnsFailOpen", "RrdnsHostDegraded", "RrdnsMostNodesDown", "RrdnsNodeCheckFailed",
+    "RrdnsNodeDown", "RrdnsNodeNotFiltering", "RrdnsNodeRefusesMail", "RrdnsNodeStalls",
+    "RrdnsUnfilteredMail",
 })  # fmt: skip
 ADVICE: Final = (
     "Either the nodes are down or this server cannot reach them. `rrdns probe NODE` shows the SMTP"
@@ -26,17 +27,10 @@ def down_nodes(entries: Iterable[Mapping[str, Any]]) -> list[str]:
     for entry in entries:
         if entry["state"] != "down":
             return []
-        addresses = nodes.setdefault(entry["node"], {}).setdefault(_reason(entry), [])
-        addresses.append(entry["address"])
+        reason = "drained" if entry["override"] else state_reason(entry) or "down"
+        nodes.setdefault(entry["node"], {}).setdefault(reason, []).append(entry["address"])
     return [
         f"{node} "
         + "; ".join(f"({', '.join(addresses)}): {why}" for why, addresses in reasons.items())
         for node, reasons in nodes.items()
     ]
-
-
-def _reason(entry: Mapping[str, Any]) -> str:
-    if entry["override"]:
-        return "drained"
-    last = entry["last"]
-    return "down" if last is None or last["result"] == "ok" else result_text(last)

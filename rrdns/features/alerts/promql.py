@@ -33,7 +33,7 @@ _SUMS: Final[Mapping[str, Callable[[float, float], float]]] = {
 # Binary operators by precedence, lowest first.
 _LEVELS: Final = (("or",), ("and", "unless"), tuple(_COMPARISONS), ("+", "-"), ("*",))
 _AGGREGATES: Final[Mapping[str, Callable[[list[float]], float]]] = {
-    "sum": sum, "max": max, "min": min,
+    "sum": sum, "max": max, "min": min, "count": len,
 }  # fmt: skip
 _MATCHES: Final[Mapping[str, Callable[[str, str], bool]]] = {
     "=": operator.eq,

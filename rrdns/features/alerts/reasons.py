@@ -3,7 +3,8 @@
 from collections.abc import Collection, Mapping
 from typing import Any, Final
 
-from rrdns.web.words import result_text
+from rrdns.web.node_concerns import agent_drain
+from rrdns.web.words import result_text, state_reason, warnings_of
 
 Document = Mapping[str, Any]
 
@@ -28,9 +29,9 @@ class Reasons:
             for one in status["nodes"]
         }
         self._warnings = {
-            (one["node"], one["role"], one["address"], each["check"], each["warning"]): each["text"]
+            (one["node"], one["role"], one["address"], *key): text
             for one in status["nodes"]
-            for each in one.get("warnings", ())
+            for key, text in warnings_of(one).items()
         }
         self._sources = {
             one["source"]: one["held_back"] or one["trouble"] for one in status.get("sources", ())
@@ -49,7 +50,7 @@ class Reasons:
             own = (each for each in findings if (each["subject"], each["code"]) == key)
             return " ".join(f"{each['text']}. {each['remedy']}" for each in own)
         if "warning" in labels:
-            return str(self._warnings.get((*place, labels["check"], labels["warning"])) or "")
+            return self._warnings.get((*place, labels["check"], labels["warning"]), "")
         if "file" in labels:
             files = self._status.get("state_files", ())
             return "; ".join(one["message"] for one in files if one["file"] == labels["file"])
@@ -61,14 +62,14 @@ class Reasons:
 
 
 def _of_node(entry: Document, *, over: bool) -> str:
-    """Return an address's last check result, or the drain that has ended its alert."""
-    last, override = entry["last"], entry.get("override")
-    agent = entry.get("checks", {}).get("agent", {}).get("last")
-    if over and override and override["state"] == "down":
+    """Return why an address is not healthy; or, if `over`, the drain or check that ended that."""
+    last, override = entry["last"], entry["override"]
+    if not over:
+        return state_reason(entry)
+    if override and override["state"] == "down":
         return f"{DRAINED}: {override['reason'] or 'no reason was given'}"
-    if over and agent and agent["result"] == "agent_drain":
-        return f"{DRAINED} by its agent: {agent['text']}"
-    return result_text(last) if last and (over or last["result"] != "ok") else ""
+    last = agent_drain(entry) or last
+    return result_text(last) if last else ""
 
 
 def _other(server: Document, about: str) -> str:

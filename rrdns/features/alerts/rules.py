@@ -21,11 +21,14 @@ _NODE: Final = "{{ $labels.node }}/{{ $labels.role }} ({{ $labels.address }})"
 _EXCEPT: Final = f"unless on ({_TARGET})"
 _SELF_DRAINED: Final = 'rrdns_check_failed{reason="agent_drain"} == 1'
 _NOT_DRAINED: Final = f"{_EXCEPT} rrdns_node_override == 1 {_EXCEPT} {_SELF_DRAINED}"
-_DOWN: Final = f"rrdns_node_healthy == 0 {_NOT_DRAINED}"
+_FULL: Final = "rrdns_node_full == 1"
+_DOWN: Final = f"rrdns_node_healthy == 0 {_NOT_DRAINED} {_EXCEPT} {_FULL}"
 _FAST_CHECK_FAILED: Final = 'rrdns_check_failed{check="fast"}'
 # Keeps a node's alert from resolving when the node stays down for a different reason.
 _STILL_DOWN: Final = f"{_DOWN} or {_UNCHECKED}"
-_WARNINGS: Final = "rate_limited|greylisted|slow|agent_unreachable|command_warning|inconclusive"
+# The warnings that have no alert of their own.
+_WARNINGS: Final = 'warning!="unfiltered", warning!="never_refused", warning!="control_rejected"'
+_WORKING: Final = f"rrdns_node_healthy == 1 {_EXCEPT} {_UNCHECKED} or {_FULL}"
 
 
 class Rule(NamedTuple):
@@ -60,7 +63,7 @@ def _down_by(matchers: str) -> str:
 RULES: Final = (
     Rule(
         "RrdnsNodeDown", "ticket", "20s",
-        f'{_DOWN} {_EXCEPT} (rrdns_check_failed{{check!="fast"}}'
+        f'{_DOWN} {_EXCEPT} {_UNCHECKED} {_EXCEPT} (rrdns_check_failed{{check!="fast"}}'
         f" {_EXCEPT} {_FAST_CHECK_FAILED})",
         _NODE + " takes no mail",
         "The fast health check from {{ $labels.instance }} fails. The address is out of DNS unless"
@@ -85,7 +88,7 @@ RULES: Final = (
     Rule(
         "RrdnsNodeNotFiltering", "ticket", "20s", _down_by('reason="unfiltered"'),
         _NODE + " does not filter",
-        "The node accepted a test spam or test virus that it used to refuse."
+        "The node accepted a test spam or test virus that it used to reject."
         " It is out of DNS unless its host is failing open. Look for a dead filter that the mail"
         " server bypasses.",
         "troubleshooting.md#a-node-is-down", unsure=_STILL_DOWN, shared=True,
@@ -93,20 +96,54 @@ RULES: Final = (
     Rule(
         "RrdnsNodeCheckFailed", "ticket", "20s",
         _down_by('reason!="refuses_mail", reason!="stalls", reason!="unfiltered"'),
-        _NODE + " fails the {{ $labels.check }} check: {{ $labels.reason }}",
+        _NODE + " fails the {{ $labels.check }} check",
         "The address is out of DNS unless its host is failing open. `rrdns probe"
         " {{ $labels.node }}` shows the result of each check.",
         "troubleshooting.md#a-node-is-down", unsure=_STILL_DOWN, shared=True,
     ),
     Rule(
+        "RrdnsNodePending", "ticket", "20s", f"{_DOWN} and on ({_TARGET}) {_UNCHECKED}",
+        _NODE + " has yet to pass its checks",
+        "After a drain or a reload, an address stays out of DNS until it has passed each check."
+        " `rrdns status` names the check that it is waiting for.",
+        "troubleshooting.md#a-node-is-out-but-seems-healthy", shared=True,
+    ),
+    Rule(
+        "RrdnsNodeOverloaded", "ticket", "20s", _FULL,
+        _NODE + " is overloaded",
+        "The node replies 421 to some connections. It stays in DNS, because the other nodes are"
+        " busy too. Raise the nodes' connection limits, or add a node.",
+        "troubleshooting.md#a-node-defers-mail-and-is-still-in-dns", shared=True,
+    ),
+    Rule(
+        "RrdnsMostNodesDown", "page", "20s",
+        f"count by (instance) (count by (instance, node) ({_DOWN})"
+        f" unless on (instance, node) ({_WORKING}))"
+        " > 0.5 * count by (instance) (count by (instance, node) (rrdns_node_healthy))",
+        "More than half of the nodes have failed",
+        "Any nodes that are left get all the mail. If the nodes fail in the same way, look for a"
+        " change that reached all of them, or for a fault in the check itself. `rrdns status`"
+        " shows the reason for each.",
+        "troubleshooting.md#most-or-all-nodes-are-down", unsure=_ALL_UNCHECKED, shared=True,
+    ),
+    Rule(
         "RrdnsUnfilteredMail", "page", "20s",
-        f'rrdns_check_warning{{warning="unfiltered"}} == 1 and on ({_TARGET})'
-        " rrdns_node_in_rotation == 1",
+        '(rrdns_check_warning{warning="unfiltered"} == 1 or rrdns_check_failed{reason="unfiltered"}'
+        f" == 1) and on ({_TARGET}) rrdns_node_in_rotation == 1 {_EXCEPT} {_FAST_CHECK_FAILED}",
         _NODE + " does not filter and still receives mail",
-        "The node accepted a test spam or test virus that it used to refuse,"
-        " and `unfiltered: alert` keeps it in DNS. Repair its filter, or take it out with `rrdns"
-        " node down {{ $labels.node }}`.",
-        "troubleshooting.md#a-check-has-a-warning", unsure=_STILL_DOWN, shared=True,
+        "The node accepted a test spam or test virus that it used to reject. It is in DNS because"
+        " of `unfiltered: alert`, an override, the cluster's vote or a host that is failing open."
+        " Repair its filter, or take it out with `rrdns node down {{ $labels.node }}`.",
+        "troubleshooting.md#a-check-has-a-warning", unsure=_UNCHECKED, shared=True,
+    ),
+    Rule(
+        "RrdnsControlRejected", "page", "20s",
+        f'rrdns_check_warning{{warning="control_rejected"}} == 1 {_NOT_DRAINED}',
+        _NODE + " rejects a harmless test message, so real mail may bounce",
+        "All nodes have begun to reject the control message, so none is removed from DNS. Send a"
+        " real message now. If it arrives, the nodes reject only the check: look at the SPF and"
+        " DMARC records of its sender, and at block lists.",
+        "troubleshooting.md#a-check-has-a-warning", unsure=_UNCHECKED, shared=True,
     ),
     Rule(
         "RrdnsNodeFlapping", "ticket", "0s", f"rrdns_node_flapping == 1 {_NOT_DRAINED}",
@@ -127,9 +164,9 @@ RULES: Final = (
     ),
     Rule(
         "RrdnsCheckWarning", "ticket", "15m",
-        f'rrdns_check_warning{{warning=~"{_WARNINGS}"}} == 1'
+        f"rrdns_check_warning{{{_WARNINGS}}} == 1"
         f" {_EXCEPT} {_FAST_CHECK_FAILED} {_NOT_DRAINED}",
-        _NODE + ": the {{ $labels.check }} check reports a warning: {{ $labels.warning }}",
+        _NODE + ": the {{ $labels.check }} check has a warning",
         "The warning does not remove the node from DNS. Until its cause is fixed,"
         " {{ $labels.instance }} may not notice if the node fails. `rrdns status` shows the"
         " details.",

@@ -118,7 +118,7 @@ def test_a_failing_node_says_in_which_phase() -> None:
 
 def test_a_node_that_was_never_probed() -> None:
     text = _text(nodes=[_node(state="unknown", last=None, since=None)], hosts=[])
-    assert "not probed yet" in text
+    assert "not checked yet" in text
 
 
 def test_an_override_is_shown_with_its_end_and_its_reason() -> None:
@@ -141,7 +141,7 @@ def test_an_override_is_shown_with_its_end_and_its_reason() -> None:
         "gone/primary  up  5s ago  when cleared"
         "  (not in the configuration) (will not survive a restart)"
     ) in lines
-    assert "down (override)" in text
+    assert "drained" in text
 
 
 def test_without_overrides_there_is_no_table_of_them() -> None:
@@ -154,7 +154,7 @@ def test_a_host_in_trouble_and_one_without_answers() -> None:
         _host(host="mx2.example.com.", family="ipv6", addresses=[], leads={}),
     ]
     text = _text(nodes=[], hosts=hosts)
-    assert "degraded, failopen" in text
+    assert "degraded, failing open" in text
     assert "192.0.2.11 (-)" in text
     assert "nothing (NODATA)" in text
 
@@ -229,7 +229,7 @@ def test_a_narrow_terminal_has_whole_names_and_fewer_columns() -> None:
     cluster = {"name": "ns1", "quorum": "majority", "members": members, "troubles": []}
     node = _node(votes={"ns1": "up", "ns2": "down", "ns3": "up"}, override={"role": None})
     text = _text(nodes=[node], hosts=[_host()], width=80, cluster=cluster)
-    line = r"(?m)^server1 +primary +192\.0\.2\.11:25 +up \(override\) .*down.* in"
+    line = r"(?m)^server1 +primary +192\.0\.2\.11:25 +forced up .*down.* in"
     assert re.search(line, text)
     assert "LAST RESULT" not in text
     assert "LAST RESULT" in _text(nodes=[_node()], hosts=[_host()], width=80)

@@ -6,6 +6,7 @@ from rrdns.web.flow import flow_text
 
 EHLO = ["tcp", "banner", "ehlo"]
 MAIL = [*EHLO, "mail"]
+GTUBE = [*MAIL, "rcpt", "control", "gtube"]
 OVERRIDE = {"reason": ""}
 
 
@@ -16,6 +17,13 @@ def node(number, state="up", result="ok", **changes):
         "in_rotation": True, "tested": MAIL if state == "up" else [],
         "failed": ["transaction"] if state == "down" else [], **changes,
     }  # fmt: skip
+
+
+def unfiltered(number, **changes):
+    failure = {"result": "unfiltered"}
+    return (
+        node(number, "down", "unfiltered", checks={"transaction": {"failure": failure}}) | changes
+    )
 
 
 def drained(number, **changes):
@@ -42,8 +50,26 @@ def drained(number, **changes):
          "Mail does not flow: the only node is down"),
         ([node(1, "down", "busy"), node(1, "unknown", "local", address="2001:db8::1")],
          "Cannot tell whether mail flows: no address in the answers has passed a check"),
-        ([node(1, "down", "unfiltered")],
-         "Mail is accepted, but not filtered: no node refuses the spam or virus test messages"),
+        ([unfiltered(1)],
+         "Mail is accepted, but not filtered: no node rejects the test spam or virus"),
+        ([unfiltered(1, failed=["fast", "transaction"])],
+         "Mail does not flow: the only node is down"),
+        ([unfiltered(1), node(2, tested=GTUBE)],
+         "Some mail is accepted, but not filtered: the test spam or virus passes 1 of 2 nodes in"
+         " DNS"),
+        ([unfiltered(1, in_rotation=False), node(2, tested=GTUBE)],
+         "Mail flows: 1 of 2 nodes up, filtering tested with GTUBE"),
+        ([node(1, warnings=[{"warning": "control_rejected"}])],
+         "Mail may bounce: the nodes have begun to reject a harmless test message"),
+        ([node(1, tested=GTUBE), node(2, tested=[*GTUBE, "eicar"]), node(3)],
+         "Mail flows: 3 of 3 nodes up, filtering tested with GTUBE on 2 of them"),
+        ([node(1, tested=GTUBE), node(2, tested=[])],
+         "Mail flows: 2 of 2 nodes up, filtering tested with GTUBE on 1 of them"),
+        ([node(1, tested=GTUBE), node(1, address="192.0.2.9")],
+         "Mail flows: 1 of 1 node up, tested up to MAIL FROM; filtering is not tested"),
+        ([node(1), node(2, tested=[])],
+         "Mail flows: 2 of 2 nodes up, tested up to MAIL FROM on 1 of them; filtering is not"
+         " tested"),
         ([node(1, "down", "busy", full=True)],
          "Mail flows slowly: every node that responds is overloaded"),
     ],

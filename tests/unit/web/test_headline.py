@@ -4,6 +4,7 @@ from typing import Any
 
 import pytest
 
+from rrdns.model.targets import Caution
 from rrdns.web.concerns import Level
 from rrdns.web.headline import headline, others
 
@@ -54,14 +55,21 @@ def order(reason: str = "") -> dict[str, Any]:
             [node(1), node(2, "down", since=NOW - 2 * 86400), node(3, "down")],
             "Mail flows: 1 of 3 nodes up",
             [
+                (CRITICAL, "most nodes have failed: 2 of 3"),
                 (WARNING, "filter3 is down since 15:50 UTC (10m)"),
                 (WARNING, "filter2 is down since 2025-11-22 16:00 UTC (2d)"),
             ],
         ),
         (
-            [node(1), node(2, override=order("it works"), last=SILENT)],
-            "Mail flows: 2 of 2 nodes up",
-            [(WARNING, "forced up by an override although health checks fail: filter2")],
+            [node(1), node(2, override=order("it works"), last=SILENT, probed={"state": "down"})],
+            "Mail flows: 1 of 2 nodes up",
+            [
+                (
+                    WARNING,
+                    "filter2 is forced up by an override, although this server's checks fail:"
+                    " connection timed out",
+                )
+            ],
         ),
         (
             [node(1), node(2, last=UNFIT, in_rotation=False)],
@@ -113,22 +121,23 @@ def order(reason: str = "") -> dict[str, Any]:
             [node(0), *(node(n, "down", since=NOW - 60 * n) for n in range(1, 6))],
             "Mail flows: 1 of 6 nodes up",
             [
+                (CRITICAL, "most nodes have failed: 5 of 6"),
                 (WARNING, "filter1 is down since 15:59 UTC (1m)"),
                 (WARNING, "filter2 is down since 15:58 UTC (2m)"),
                 (WARNING, "filter3 is down since 15:57 UTC (3m)"),
-                (WARNING, "2 more nodes are down"),
+                (WARNING, "also down: filter4, filter5"),
             ],
         ),
         # A drained node is not a problem, unless no other node is left.
         (
             [node(1), node(2, "down", override=order("new disks"))],
             "Mail flows: 1 of 2 nodes up",
-            [(OK, "filter2 is drained by an operator since 15:50 UTC (10m): new disks")],
+            [(OK, "filter2 was drained by an operator: new disks (10m ago)")],
         ),
         (
             [node(1, "down", override=order())],
             "Mail does not flow: the only node is down",
-            [(CRITICAL, "filter1 is drained by an operator since 15:50 UTC (10m)")],
+            [(CRITICAL, "filter1 was drained by an operator (10m ago)")],
         ),
         # A node still counts as up if only one of its addresses is down.
         (
@@ -148,8 +157,7 @@ def order(reason: str = "") -> dict[str, Any]:
             [
                 (
                     WARNING,
-                    "this server cannot check 1 of 2 addresses: this server could not send the"
-                    " check: Network is unreachable",
+                    "this server cannot check 1 of 2 addresses: Network is unreachable",
                 )
             ],
         ),
@@ -159,8 +167,7 @@ def order(reason: str = "") -> dict[str, Any]:
             [
                 (
                     CRITICAL,
-                    "this server cannot check 2 of 2 addresses: this server could not send the"
-                    " check: Network is unreachable",
+                    "this server cannot check 2 of 2 addresses: Network is unreachable",
                 )
             ],
         ),
@@ -183,6 +190,111 @@ def test_the_headline_shows_mail_flow_and_problems(
     found = headline({"nodes": nodes, "hosts": [], **WELL}, NOW)
     assert (found.flow, list(map(tuple, found.concerns))) == (flow, concerns)
     assert found.level is max((level for level, _ in concerns), default=OK)
+
+
+def checked(number, check, result, state="up", warning=None, **changes):
+    """Return a node whose `check` has this last result, which holds it down if it is a failure."""
+    has_failed = result["result"] not in ("ok", "inconclusive")
+    return node(
+        number,
+        state,
+        last=result,
+        checks={check: {"last": result, "failure": result if has_failed else None}},
+        failed=[check] if has_failed else [],
+        warnings=[{"check": check, "warning": warning, "text": "why"}] if warning else [],
+        **{"in_rotation": state == "up", **changes},
+    )
+
+
+def summary(*nodes):
+    first = headline({"nodes": nodes, "hosts": [], **WELL}, NOW)
+    return first.level, [each.text for each in first.concerns]
+
+
+PASSED = last("ok", None)
+UNFILTERED = last("unfiltered", "message", "accepted test spam", 250)
+AGENT_DRAIN = last("agent_drain", None, "kernel update")
+
+
+@pytest.mark.parametrize("warning", Caution)
+def test_every_warning_reaches_the_level_unless_the_node_is_drained(warning):
+    level, texts = summary(node(1), checked(2, "transaction", PASSED, warning=warning))
+    assert level is (CRITICAL if warning in ("unfiltered", "control_rejected") else WARNING)
+    assert texts[-1].startswith("filter2: ")
+    assert texts[-1].endswith("why")
+    drained = checked(2, "transaction", PASSED, "down", warning, override=order())
+    assert summary(node(1), drained)[0] is OK
+
+
+def test_a_node_that_its_agent_drained_may_be_switched_off():
+    off = checked(2, "agent", AGENT_DRAIN, "down", "agent_unreachable") | {"last": SILENT}
+    off["checks"]["agent"]["last"] = last("inconclusive", None)
+    text = "filter2 was drained by its agent: kernel update (10m ago)"
+    assert summary(node(1), off) == (OK, [text])
+
+
+@pytest.mark.parametrize(
+    ("changes", "text"),
+    [
+        ({"override": order()}, "forced up by an override, although this server's checks fail"),
+        ({"votes": {}}, "up by the cluster's vote, although this server's checks fail"),
+        ({"state": "down", "in_rotation": True}, "down since 15:50 UTC (10m)"),
+    ],
+)
+def test_an_unfiltered_node_in_dns_is_critical(changes, text):
+    assert summary(node(1), checked(2, "transaction", UNFILTERED, **changes)) == (
+        CRITICAL,
+        ["filter2 is in DNS and not filtering mail", f"filter2 is {text}: accepted test spam"],
+    )
+    assert summary(node(1), checked(2, "transaction", UNFILTERED, "down"))[0] is WARNING
+
+
+def test_many_warnings_are_grouped_and_hide_no_critical_one():
+    warnings = ["slow", "slow", "greylisted", "never_refused", "inconclusive", "control_rejected"]
+    nodes = [checked(n, "transaction", PASSED, warning=each) for n, each in enumerate(warnings)]
+    assert summary(*nodes) == (
+        CRITICAL,
+        [
+            "filter5: why",
+            "filter0, filter1: the transaction check is slow: why",
+            "filter2: the checks are greylisted: why",
+            "more warnings (see the list of nodes): filter3, filter4",
+        ],
+    )
+
+
+def test_a_pending_node_is_named_with_its_check_and_soon_is_a_problem():
+    waiting = node(2, "unknown", pending=["agent"], in_rotation=False)
+    text = "filter2 is out of DNS since 15:50 UTC (10m), waiting to pass the agent check"
+    assert summary(node(1), waiting) == (WARNING, [text])
+    assert summary(node(1), waiting | {"since": NOW - 1})[0] is OK
+    assert summary(node(1), waiting, waiting | {"node": "filter3"})[0] is CRITICAL
+
+
+@pytest.mark.parametrize(
+    ("rest", "level"),
+    [
+        ([], WARNING),
+        ([node(3, "down")], CRITICAL),
+        ([node(3, "down"), node(3, "unknown", address="2001:db8::3")], CRITICAL),
+        ([node(3, "down"), node(3, address="192.0.2.33")], WARNING),
+        ([node(3, "down", full=True)], WARNING),
+        ([node(3, "down", override=order())], WARNING),
+        ([checked(3, "agent", AGENT_DRAIN, "down")], WARNING),
+    ],
+)
+def test_more_than_half_of_the_nodes_failed_is_critical(rest, level):
+    assert summary(node(1), node(2, "down"), *rest)[0] is level
+
+
+def test_a_drained_node_is_never_counted_among_those_that_are_down():
+    failed = [node(n, "down", since=NOW - 60 * n) for n in (1, 2, 3)]
+    _, texts = summary(*failed, node(4, "down", override=order("spare")))
+    assert texts[3:] == ["filter4 was drained by an operator: spare (10m ago)"]
+
+
+def test_cannot_tell_is_not_all_is_well():
+    assert summary(node(1, "unknown")) == (WARNING, [])
 
 
 def test_full_and_flapping_nodes_are_named():
@@ -255,7 +367,9 @@ def test_the_peers_view_of_nodes_that_cannot_be_checked_here() -> None:
     voted = [node(1, "down", last=BLOCKED, votes={"ns2": "down"}), node(2, last=BLOCKED)]
     found = headline({"nodes": voted, "hosts": [], **WELL, "blind": True, "cluster": {}}, NOW)
     assert found.flow == "Mail flows: 1 of 2 nodes up"
-    assert found.concerns[-1].text == "filter1 is down since 15:50 UTC (10m): ns2 down"
+    assert found.concerns[-1].text == (
+        "filter1 is down since 15:50 UTC (10m): the cluster voted it down (ns2 down)"
+    )
 
 
 def test_hosts_without_healthy_addresses() -> None:

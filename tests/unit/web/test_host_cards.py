@@ -1,32 +1,42 @@
 """The cards of hosts on the status page."""
 
-from typing import Any
+import re
 
-from rrdns.web.host_cards import breakable, card
+from rrdns.web.host_cards import breakable, cards
 
 
-def host(**changes: Any) -> dict[str, Any]:
+def host(addresses, family="ipv4", left_out=(), failopen=False):
+    leads = dict.fromkeys((*addresses, *left_out), 0)
     return {
-        "host": "mx1.example.com.",
-        "family": "ipv4",
-        "addresses": ["192.0.2.11", "192.0.2.21"],
-        "leads": {"192.0.2.11": 3, "192.0.2.21": 1},
-        "failopen": False,
-        **changes,
-    }
+        "host": "mx1.example.com.", "family": family, "addresses": addresses, "leads": leads,
+        "failopen": failopen,
+    }  # fmt: skip
 
 
-def test_addresses_that_fail_and_are_answered_say_so() -> None:
-    down = {"192.0.2.11"}
-    text = card(host(failopen=True), down)
-    assert '192.0.2.11 <span class="state down">down</span></span><b>75' in text
-    assert '<rect class="down" width="75.0" height="4"/>' in text
-    assert '<rect class="up" width="25.0" height="4"/>' in text
-    assert "failing open: too few addresses are healthy" in text
-    # An address that is out of rotation is struck through, and needs no "down" label.
-    text = card(host(addresses=["192.0.2.21"]), down)
-    assert '<span class="address out">192.0.2.11</span>' in text
-    assert "too few" not in text
+def text(hosts, down=()):
+    nodes = [
+        {"node": "f1", "address": each, "state": "down" if each in down else "up", "override": None}
+        for host in hosts
+        for each in host["leads"]
+    ]
+    (card,) = cards(hosts, nodes)
+    return " ".join(re.sub("<.*?>", " ", card.replace("<wbr>", "")).split())
+
+
+def test_a_card_lists_what_the_name_returns_in_both_families():
+    hosts = [host(["192.0.2.1"], left_out=["192.0.2.2"]), host(["2001:db8::1"], "ipv6")]
+    assert text(hosts) == "mx1.example.com 192.0.2.1 f1 left out: 192.0.2.2 2001:db8::1 f1"
+
+
+def test_addresses_that_fail_and_are_returned_say_so():
+    assert text([host(["192.0.2.1"], failopen=True)], down={"192.0.2.1"}) == (
+        "mx1.example.com 192.0.2.1 f1 down failing open: too few IPv4 addresses are healthy"
+    )
+
+
+def test_many_addresses_are_folded():
+    addresses = [f"192.0.2.{number}" for number in range(9)]
+    assert text([host(addresses)]).startswith("mx1.example.com 9 IPv4 addresses 192.0.2.0 f1")
 
 
 def test_an_ipv6_address_breaks_between_its_groups() -> None:

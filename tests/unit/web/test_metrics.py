@@ -31,6 +31,7 @@ DESIGN = (
 # The name prefixes of the metrics that are not in the original list, DESIGN.
 LATER = (
     "rrdns_answers_", "rrdns_other_server_", "rrdns_certificate_", "rrdns_check_",
+    "rrdns_node_full",
     "rrdns_audit_", "rrdns_cluster_", "rrdns_config_stale", "rrdns_dnssec_", "rrdns_notifies_",
     "rrdns_probe_ssl_cert_", "rrdns_secondary_", "rrdns_source_", "rrdns_tlsa_",
     "rrdns_state_file_", "rrdns_transfers_", "rrdns_whole_zones", "rrdns_node_flapping",

@@ -24,9 +24,20 @@ def test_the_status_of_a_cluster_is_the_designs_json() -> None:
     up, down = found["nodes"][:2]
     assert (up["failed"], up["tested"], up["warnings"]) == ([], ["tcp", "banner", "ehlo"], [])
     assert (down["failed"], down["tested"], down["last"]["check"]) == (["fast"], [], "fast")
-    assert down["checks"] == {"fast": {"state": "down", "last": down["last"]}}
+    assert down["checks"] == {
+        "fast": {"state": "down", "last": down["last"], "failure": down["last"]}
+    }
+    assert (up["pending"], up["accepted_before"], up["checks"]["fast"]["failure"]) == ([], [], None)
     for node in found["nodes"]:
-        for key in ("checks", "failed", "tested", "refused_samples", "warnings"):
+        for key in (
+            "checks",
+            "failed",
+            "pending",
+            "tested",
+            "refused_samples",
+            "accepted_before",
+            "warnings",
+        ):
             del node[key]
         (node["last"] or {}).pop("check", None)
     assert found == {

@@ -79,20 +79,15 @@ def read(view: View) -> Reader:
     return reader
 
 
-def test_it_shows_nodes_hosts_shares_and_timings() -> None:
+def test_it_shows_nodes_hosts_and_timings() -> None:
     text = read(cluster()).text
     assert "server2 primary 192.0.2.21:25 down not in rotation" in text
     assert "[2001:db8::21]:25 down in rotation" in text
-    assert "timeout in banner 2 s ago connect 4 ms · banner 10000 ms" in text
-    assert "ok 250 mx ready 2 s ago connect 1 ms · ehlo 2 ms" in text
+    assert "sent no greeting in time 2 s ago connect 4 ms · banner 10000 ms" in text
+    assert "ok: 250 mx ready 2 s ago connect 1 ms · ehlo 2 ms" in text
     assert "not checked yet" in text
-    assert "mx1.example.com. ipv4, 200 answers 192.0.2.11 60 % 192.0.2.21 40 %" in text
+    assert "mx1.example.com 192.0.2.11 server1 left out: 192.0.2.21" in text
     assert "domains served 1" in text
-
-
-def test_the_bars_are_as_long_as_the_shares() -> None:
-    widths = [a["width"] for tag, a in read(cluster()).tags if tag == "rect" and "x" not in a]
-    assert widths[:4] == ["100", "60.0", "100", "40.0"]
 
 
 def test_the_strip_shows_the_last_hour_in_runs() -> None:
@@ -118,7 +113,7 @@ def test_the_strip_claims_nothing_about_minutes_without_data() -> None:
 
 def test_nodes_come_first_and_every_field_has_a_label() -> None:
     reader = read(cluster())
-    assert reader.text.index("Nodes") < reader.text.index("MX hosts") < reader.text.index("uptime")
+    assert reader.text.index("Nodes") < reader.text.index("MX name") < reader.text.index("uptime")
     labels = [attributes.get("data-label") for tag, attributes in reader.tags if tag == "td"]
     assert labels[:6] == [None, "address", "state", "for", "last hour", "last health check"]
 
@@ -166,7 +161,7 @@ def test_a_family_without_an_answer_says_so() -> None:
         member("server1", "primary", "2001:db8::1"),
     )
     text = read(make_view(one, out={"2001:db8::1": Assessed.DOWN})).text
-    assert "no records: senders use the other address family" in text
+    assert "no IPv6 address is returned" in text
 
 
 def test_nothing_from_outside_becomes_markup() -> None:

@@ -7,16 +7,19 @@ import pytest
 from rrdns.features.alerts.reasons import Reasons
 
 LAST = {"result": "timeout", "phase": "banner", "code": None, "text": None}
+UP = {"state": "up", "override": None}
 STATUS: dict[str, Any] = {
     "config": {"last_error": "rrdns.yaml:1:1: bad\nrrdns.yaml:2:1: worse"},
     "troubles": ["no node can be checked", "a loop sleeps"],
     "nodes": [
-        {"node": "a", "role": "primary", "address": "192.0.2.1", "last": LAST},
+        {"node": "a", "role": "primary", "address": "192.0.2.1", "last": LAST, **UP},
         {
             "node": "b",
             "role": "primary",
             "address": "192.0.2.2",
             "last": None,
+            **UP,
+            "checks": {"agent": {"last": None}},
             "warnings": [{"check": "agent", "warning": "agent_unreachable", "text": "refused"}],
         },
     ],
@@ -69,7 +72,7 @@ STATUS: dict[str, Any] = {
                 "check": "agent",
                 "warning": "agent_unreachable",
             },
-            "refused",
+            "the agent cannot be reached: refused",
         ),
         ("RrdnsAuditOld", {}, ""),
     ],
@@ -88,8 +91,15 @@ def test_a_check_that_passed_explains_only_an_end() -> None:
     assert found == ["", "ok: 250"]
 
 
+def test_a_pending_node_names_its_check() -> None:
+    nodes = [{**STATUS["nodes"][1], "state": "unknown", "pending": ["agent"]}]
+    labels = {"node": "b", "role": "primary", "address": "192.0.2.2"}
+    reason = Reasons({**STATUS, "nodes": nodes}).of("RrdnsNodePending", labels)
+    assert reason == "waiting to pass the agent check"
+
+
 def test_an_agents_drain_explains_an_end() -> None:
-    agent = {"last": {"result": "agent_drain", "text": "kernel update"}}
+    agent = {"last": {"result": "agent_drain", "code": None, "text": "kernel update"}}
     status = {**STATUS, "nodes": [{**STATUS["nodes"][0], "checks": {"agent": agent}}]}
     labels = {"node": "a", "role": "primary", "address": "192.0.2.1"}
     reason = Reasons(status, over=True).of("RrdnsNodeDown", labels)

@@ -145,7 +145,7 @@ async def test_a_new_name_neither_repeats_nor_resolves_an_alert(
 
 
 async def test_a_group_is_firing_until_its_last_alert_ends(told: Told) -> None:
-    members = [member_of(f"server{n}", "primary", f"192.0.2.{n}") for n in (1, 2, 3)]
+    members = [member_of(f"server{n}", "primary", f"192.0.2.{n}") for n in (1, 2, 3, 4)]
 
     def view(*verdicts: Verdict) -> View:
         states = {one.target.key: state(each) for one, each in zip(members, verdicts, strict=True)}
@@ -153,7 +153,7 @@ async def test_a_group_is_firing_until_its_last_alert_ends(told: Told) -> None:
 
     async with Stage(None) as stage:
         for count, verdicts in enumerate([(DOWN, DOWN, UP), (UP, DOWN, UP), (UP, UP, UP)], 1):
-            stage.view = view(*verdicts)
+            stage.view = view(*verdicts, UP)
             await until(lambda count=count: len(told.messages) == count)
     assert len({message["groupKey"] for message in told.messages}) == 1
     assert [
