@@ -97,7 +97,7 @@ def _failover(rival: str) -> Goal:
 # Each goal is a ratio or a count from one run, or an amount of memory. A limit in seconds would
 # hold only for one processor.
 GOALS: Sequence[Goal] = (
-    _removed("rrdns", 10),
+    _removed("rrdns", 11),
     _removed("rrdns + samples", 27),
     _removed("rrdns + samples + agent", 31),
     Goal("working nodes that any rrdns removed", "filters.wrongly", 1, digits=0),
