@@ -39,7 +39,9 @@ def descriptions(page: str) -> dict[str, dict[str, str]]:
         result[name] = {}
         for key in keys:
             row = next((rows[key] for rows in by_likeness if key in rows), "")
-            result[name][key] = _POINTER.sub("", row) or introductions.get(key, "")
+            if row:
+                pointed_to = introductions.get(key, f"The `{key}` settings.")
+                result[name][key] = _POINTER.sub("", row) or pointed_to
     return result
 
 
