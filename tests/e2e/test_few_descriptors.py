@@ -56,7 +56,8 @@ def test_dns_and_control_work_without_a_free_descriptor(tmp_path: Path, port: in
 
     with (
         farm([",".join(f"{address}:{smtp}" for address in sorted(ALL))]),
-        serving(path) as server,
+        # `env` makes it a new process, which has yet to import the web application.
+        serving(path, prefix=["env"]) as server,
         ExitStack() as stack,
     ):
         assert dig.addresses("mx1.example.com") == ALL

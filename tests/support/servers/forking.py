@@ -22,9 +22,13 @@ import threading
 from functools import cache
 from pathlib import Path
 
+from rrdns.prober.spawn import CheckerProcess, prepare_handshakes, spawn_checker
+
 # The command lines with which tests start rrdns and an SMTP node.
 RRDNS = [sys.executable, "-m", "rrdns"]
 SMTP_NODE = [sys.executable, str(Path(__file__).parents[1] / "smtp" / "node.py")]
+_CHECKER = "rrdns.prober.checker"
+# A test of what a server imports late, such as the web application, must not use a fork.
 IMPORTED = (
     "rrdns.__main__",
     "rrdns.cli.check_config",
@@ -32,7 +36,11 @@ IMPORTED = (
     "rrdns.cli.node",
     "rrdns.cli.serve",
     "rrdns.cli.status",
+    _CHECKER,
     "rrdns.service.service",
+    "rrdns.service.web_backend",
+    "rrdns.web.app",
+    "rrdns.web.connections",
     "support.smtp.node",
 )
 # Commands that are never forked: they read OpenSSL's settings from the environment, or their
@@ -51,16 +59,17 @@ def _fixed(environment):
 class _Origin:
     """The preloaded parent process of all forks, started when the first command needs it."""
 
-    def __init__(self):
-        self.environment = _fixed(os.environ)
+    def __init__(self, modules, environment):
+        self.environment = _fixed(environment)
         self._lock = threading.Lock()
         self._link, other = socket.socketpair(socket.AF_UNIX, socket.SOCK_SEQPACKET)
         with other:
-            words = [sys.executable, __file__, str(other.fileno())]
-            environment = {**os.environ, "PYTHONUNBUFFERED": "1"}
+            words = [sys.executable, __file__, str(other.fileno()), *modules]
+            environment = {**environment, "PYTHONUNBUFFERED": "1"}
             self._process = subprocess.Popen(
                 words, pass_fds=[other.fileno()], env=environment, start_new_session=True
             )
+        atexit.register(self.close)
 
     def close(self):
         """Stop the preloaded parent process."""
@@ -75,9 +84,42 @@ class _Origin:
 
 @cache
 def _origin():
-    origin = _Origin()
-    atexit.register(origin.close)
-    return origin
+    return _Origin(IMPORTED, os.environ)
+
+
+@cache
+def _origin_of_checkers():
+    return _Origin([_CHECKER], _environment_of_checkers())
+
+
+def _environment_of_checkers():
+    environment = dict(os.environ)
+    prepare_handshakes(environment)
+    return environment
+
+
+def forked_checker():
+    """Replace `spawn_checker` for a server that runs in the test's own process."""
+    origin, environment = _origin_of_checkers(), _environment_of_checkers()
+    if origin.environment != _fixed(environment):
+        return spawn_checker()
+    ours, theirs = socket.socketpair()
+    with theirs:
+        process = Forked(origin, [_CHECKER], None, environment, [theirs.fileno(), 1, 2])
+    return _ForkedChecker(process, ours)
+
+
+class _ForkedChecker(CheckerProcess):
+    """A checker that is the child of the preloaded process, which therefore waits for it."""
+
+    def __init__(self, process, channel):
+        super().__init__(process.pid, channel)
+        self._process = process
+
+    def kill(self):
+        self.is_gone = True
+        self._process.send_signal(signal.SIGKILL)
+        self._process.wait()
 
 
 def forked(command, output, errors, env=None):
@@ -94,13 +136,16 @@ def forked(command, output, errors, env=None):
     environment = {**os.environ, **(env or {})}
     if _origin().environment != _fixed(environment):
         return None
-    return Forked([program[-1], *words], namespace, environment, output, errors)
+    with Path(os.devnull).open() as nothing:
+        streams = [nothing.fileno(), output.fileno(), errors.fileno()]
+        return Forked(_origin(), [program[-1], *words], namespace, environment, streams)
 
 
 class Forked:
     """A command that runs in a fork, with the part of Popen's interface that the tests use."""
 
-    def __init__(self, words, namespace, environment, output, errors):
+    def __init__(self, origin, words, namespace, environment, streams):
+        self._origin = origin
         self.args = words
         self.returncode = None
         request = {
@@ -109,13 +154,11 @@ class Forked:
             "directory": str(Path.cwd()),
             "environment": environment,
         }
-        with Path(os.devnull).open() as nothing:
-            files = [nothing.fileno(), output.fileno(), errors.fileno()]
-            self.pid = _origin().ask(request, files)
+        self.pid = origin.ask(request, streams)
 
     def poll(self):
         if self.returncode is None:
-            self.returncode = _origin().ask({"pid": self.pid})
+            self.returncode = self._origin.ask({"pid": self.pid})
         return self.returncode
 
     def wait(self, timeout=None):
@@ -176,6 +219,10 @@ def _run(program):
     if program == SMTP_NODE[-1]:
         asyncio.run(sys.modules["support.smtp.node"].main(sys.argv[1:]))
         return 0
+    if program == _CHECKER:
+        # Its channel to the server arrives as standard input.
+        sys.modules[_CHECKER].run(0)
+        return 0
     try:
         sys.modules["rrdns.__main__"].main()
     except SystemExit as ended:
@@ -200,7 +247,7 @@ def _end(status):
 
 if __name__ == "__main__":
     sys.path.append(str(Path(__file__).parents[2]))
-    for _name in IMPORTED:
+    for _name in sys.argv[2:]:
         importlib.import_module(_name)
     gc.freeze()
     _serve(socket.socket(fileno=int(sys.argv[1])))

@@ -13,6 +13,7 @@ from rrdns.model.endpoints import Endpoint
 from rrdns.process.systemd import SystemdNotifier
 from rrdns.service.service import Service
 from support.machines.ports import free_port
+from support.servers.forking import forked_checker
 from support.smtp.peers import Handler, script
 from support.wire.accepting import accepting
 from support.wire.queries import make_query
@@ -120,7 +121,7 @@ class Stage:
 
     @asynccontextmanager
     async def running(self, **server: Any) -> AsyncIterator[Service]:
-        self.service = Service(self.loaded(**server), self.told)
+        self.service = Service(self.loaded(**server), self.told, forked_checker)
         async with AsyncExitStack() as stack:
             self.line = await self.service.start(stack)
             yield self.service
