@@ -121,6 +121,7 @@ fmt: setup ## format the code and apply the linter's automatic fixes
 docs: setup ## regenerate the man pages and the generated parts of docs/
 	$(BIN)/python -m tools.packages
 	$(BIN)/python -m tools.alerts
+	$(BIN)/python -m tools.key_descriptions
 	$(BIN)/python -m tools.manual
 
 lock: setup ## pin the dependencies of pyproject.toml in requirements/; UPGRADE=1 upgrades them

@@ -2,6 +2,7 @@
 
 import gc
 import os
+import random
 import signal
 import sys
 from collections.abc import Callable, Iterator
@@ -44,29 +45,25 @@ os.environ.pop("PYTHONDONTWRITEBYTECODE", None)
 # program by its bare name.
 os.environ["PATH"] = f"{os.environ.get('PATH', os.defpath)}:/usr/sbin:/sbin"
 
-# The slowest test files. They start first, so that a parallel run does not wait for them at the
-# end.
+# The longest test files start first, so that a parallel run does not wait for them at the end.
 LONGEST = (
+    "test_image.py",
     "test_packaging.py",
-    "test_databases.py",
-    "test_alerts.py",
     "test_bench.py",
+    "test_fuzz_native.py",
+    "test_upgrade.py",
+    "test_alerts.py",
     "test_cluster.py",
-    "test_secondaries.py",
-    "test_held_up.py",
-    "test_abuse_tcp.py",
-    "test_failover.py",
-    "test_resolvers.py",
-    "test_audit.py",
-    "test_docs_commands.py",
+    "test_databases.py",
+    "test_resolvers_changes.py",
+    "test_monitoring.py",
+    "test_under_fire.py",
     "test_two_primaries.py",
-    "test_differential.py",
-    "test_activation.py",
-    "test_membership.py",
-    "test_abuse_limits.py",
-    "test_databases_limits.py",
-    "test_signed_resolvers.py",
-    "test_signed_internet.py",
+    "test_stalls.py",
+    "test_failover.py",
+    "test_sources.py",
+    "test_damping.py",
+    "test_held_up.py",
 )
 
 
@@ -75,13 +72,32 @@ def pytest_configure(config: pytest.Config) -> None:
     config.pluginmanager.register(missing_programs)
 
 
-def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
-    """Sort the slowest test files first."""
-    items.sort(
-        key=lambda item: (
-            LONGEST.index(item.path.name) if item.path.name in LONGEST else len(LONGEST)
-        )
-    )
+@pytest.hookimpl(wrapper=True)
+def pytest_make_collect_report(collector: pytest.Collector) -> Iterator[None]:
+    """Let each worker import the files of a directory in another order.
+
+    In a fresh clone, the workers then find each other's bytecode instead of all compiling it.
+    """
+    report = yield
+    worker = os.environ.get("PYTEST_XDIST_WORKER")
+    if worker and isinstance(collector, pytest.Directory):
+        random.Random(worker).shuffle(report.result)
+    return report
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_collection_modifyitems(items: list[pytest.Item]) -> Iterator[None]:
+    """Give all workers the same order: the longest files, then the other end-to-end tests."""
+
+    def rank(item: pytest.Item) -> int:
+        if item.path.name in LONGEST:
+            return LONGEST.index(item.path.name)
+        return len(LONGEST) + (item.path.parent.name != "e2e")
+
+    if "PYTEST_XDIST_WORKER" in os.environ:
+        items.sort(key=lambda item: str(item.path))
+    yield
+    items.sort(key=rank)
 
 
 @pytest.hookimpl(tryfirst=True)

@@ -16,7 +16,7 @@ from xml.etree import ElementTree
 from tools import packages
 
 INSTALL_COMMAND = "tools/install_test_programs"
-_END_TO_END = "tests/e2e"
+_QUICK = ("-m", "not slow")
 # Keep the collection order, which starts the longest test files first.
 _PARALLEL = ("--dist=loadfile", "--no-loadscope-reorder", "--durations=10")
 
@@ -39,32 +39,27 @@ def run_pytest(*arguments: str) -> Result:
         return Result(status, sum(skip.get("type") != "pytest.xfail" for skip in skips))
 
 
-def run_quick(jobs: int, *, with_coverage: bool) -> Result:
-    """Run all but the slow tests, and optionally require complete coverage of the pure modules.
+def run_quick(jobs: str) -> Result:
+    """Run the tests that are not slow."""
+    return run_pytest(*_PARALLEL, f"--numprocesses={jobs}", *_QUICK)
 
-    Each worker imports all test files of its run, so the tests that mostly wait, and therefore
-    need many workers, get a run of their own.
-    """
-    cores = len(os.sched_getaffinity(0))
 
-    def run(workers: int, *arguments: str) -> Result:
-        return run_pytest(*_PARALLEL, f"-n{min(workers, jobs)}", "-m", "not slow", *arguments)
-
+def run_quick_with_coverage(jobs: str) -> Result:
+    """Run the tests that are not slow, and require complete branch coverage of the pure modules."""
     pure_tests = packages.pure_tests()
-    # The pure (I/O-free) modules must be covered by their own unit tests.
-    coverage = ("--cov=rrdns", "--cov-branch", "--cov-report=") if with_coverage else ()
-    pure = run(cores, *coverage, *pure_tests)
-    others = run(2 * cores, *(f"--ignore={path}" for path in (*pure_tests, _END_TO_END)))
-    end_to_end = run(jobs, _END_TO_END)
-    status = pure.status or others.status or end_to_end.status
-    if with_coverage and not status:
-        status = _check_coverage(pure)
-    return Result(status, pure.skipped + others.skipped + end_to_end.skipped)
+    # Only the unit tests of the pure (I/O-free) modules count, and they never wait.
+    coverage = ("--cov=rrdns", "--cov-branch", "--cov-report=")
+    cores = len(os.sched_getaffinity(0))
+    pure = run_pytest(*_PARALLEL, f"--numprocesses={cores}", *_QUICK, *coverage, *pure_tests)
+    ignored = [f"--ignore={path}" for path in pure_tests]
+    others = run_pytest(*_PARALLEL, f"--numprocesses={jobs}", *_QUICK, *ignored)
+    status = pure.status or others.status or _check_coverage(pure)
+    return Result(status, pure.skipped + others.skipped)
 
 
-def run_slow(jobs: int, arguments: Sequence[str]) -> Result:
+def run_slow(jobs: str, arguments: Sequence[str]) -> Result:
     """Run the slow tests: all of them in parallel, or those that the arguments select."""
-    parallel = (*_PARALLEL, f"-n{jobs}")
+    parallel = (*_PARALLEL, f"--numprocesses={jobs}")
     return run_pytest("-m", "slow", *(arguments or parallel))
 
 
@@ -91,14 +86,14 @@ def _run_module(*words: str) -> int:
 
 def main(arguments: Sequence[str]) -> int:
     """Run the tests, print the summary, and return the exit status."""
-    # JOBS may also be `auto`, which pytest-xdist takes for the number of cores.
-    setting = os.environ.get("JOBS", "")
-    jobs = int(setting) if setting.isdigit() else len(os.sched_getaffinity(0))
+    jobs = os.environ.get("JOBS", "auto")
     match arguments:
         case ["--slow", *selection]:
             result = run_slow(jobs, selection)
+        case [] if os.environ.get("COVERAGE"):
+            result = run_quick_with_coverage(jobs)
         case []:
-            result = run_quick(jobs, with_coverage=bool(os.environ.get("COVERAGE")))
+            result = run_quick(jobs)
         case _:
             result = run_pytest(*arguments)
     print(summary(result.skipped, is_root=os.geteuid() == 0))  # noqa: T201

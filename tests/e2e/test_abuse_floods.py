@@ -75,7 +75,11 @@ def server(tmp_path_factory: pytest.TempPathFactory, executor: str) -> Iterator[
         yield running
 
 
-@pytest.mark.parametrize("kind", KINDS, ids=[kind.name for kind in KINDS])
+@pytest.mark.parametrize(
+    "kind",
+    [KINDS[0], *(pytest.param(kind, marks=pytest.mark.slow) for kind in KINDS[1:])],
+    ids=[kind.name for kind in KINDS],
+)
 def test_a_flood_does_not_block_other_clients(server: Victim, executor: str, kind: Kind) -> None:
     flood = Flood(kind.make)
     # Warm up first, so that the server's bounded caches are full before memory is measured.
@@ -100,6 +104,7 @@ def test_a_flood_does_not_block_other_clients(server: Victim, executor: str, kin
     assert executor in kind.misses or dropped == 0
 
 
+@pytest.mark.slow
 def test_a_flood_from_everywhere_needs_no_more_memory(server: Victim) -> None:
     sources = [f"127.{number // 200}.{number % 200}.1" for number in range(400)]
     flood = Flood(KINDS[0].make)

@@ -130,6 +130,7 @@ remote-control:
     return [require_program("unbound"), "-d", "-c", str(path)]
 
 
+@pytest.mark.slow
 def test_a_resolver_behind_the_limit_still_gets_its_answers(server: Victim, tmp_path: Path) -> None:
     port, before = free_port(), server.metric("rrdns_rate_limited_total", action="slipped")
     names = [f"name{number}.example.com" for number in range(10)]

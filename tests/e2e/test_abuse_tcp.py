@@ -202,6 +202,7 @@ def test_a_wrong_length_prefix_does_not_affect_other_clients(impatient: Victim, 
         )
 
 
+@pytest.mark.slow
 def test_unfinished_messages_take_a_bounded_memory_that_is_given_back(impatient: Victim) -> None:
     count, octets = 400, 60_000
     part = struct.pack("!H", 65535) + bytes(octets)

@@ -212,6 +212,7 @@ def test_mail_of_a_filter_action_is_counted(start_node, setting):
             assert (code, reply.partition(",")[0]) == (2, f"{STUCK} 2 queued for the filter")
 
 
+@pytest.mark.slow
 def test_busy_filter_that_takes_mail_is_up(node):
     send(node.public)
     deferred = node.root / "spool/deferred"
@@ -484,6 +485,7 @@ def test_agent_has_the_syntax_of_python_3_6():
     ast.parse(AGENT.read_text(), feature_version=(3, 6))
 
 
+@pytest.mark.slow
 def test_unit_reads_the_queue_of_debians_postfix(node, tmp_path):
     send(node.public)
     deferred = node.root / "spool/deferred"

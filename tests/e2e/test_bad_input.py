@@ -85,7 +85,7 @@ def _throw_udp(port: int, packets: Iterator[bytes]) -> None:
     with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as thrower:
         thrower.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 1 << 20)
         thrower.connect(("127.0.0.1", port))
-        thrower.settimeout(10)
+        thrower.settimeout(60)
         for number, packet in enumerate(packets):
             thrower.send(packet)
             if number % 200 == 199:
@@ -103,7 +103,7 @@ def _throw_tcp(port: int, packets: Iterator[bytes]) -> None:
     for packet in packets:
         batch.append(struct.pack("!H", len(packet)) + packet)
         if len(batch) == 50:
-            with socket.create_connection(("127.0.0.1", port), timeout=10) as thrower:
+            with socket.create_connection(("127.0.0.1", port), timeout=60) as thrower:
                 try:
                     thrower.sendall(b"".join(batch))
                     thrower.shutdown(socket.SHUT_WR)

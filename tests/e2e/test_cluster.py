@@ -46,6 +46,7 @@ def test_a_dead_node_is_out_everywhere(made: Cluster) -> None:
     made.wait_until_all()
 
 
+@pytest.mark.slow
 def test_a_node_unreachable_for_a_majority_is_removed_everywhere(made: Cluster) -> None:
     made.cut([NODES["server1"]], [MEMBERS["ns1"], MEMBERS["ns2"]])
     made.wait_until_all(server1=False)
@@ -57,6 +58,7 @@ def test_a_node_unreachable_for_a_majority_is_removed_everywhere(made: Cluster) 
     made.wait_until_all()
 
 
+@pytest.mark.slow
 def test_a_node_that_is_busy_for_a_moment_stays_in(made: Cluster) -> None:
     """One failed check makes the other servers check at once, so they also find the node busy."""
     made.nodes["server3"].kill()
@@ -100,6 +102,7 @@ def test_an_override_holds_everywhere_until_it_ends_or_is_lifted(made: Cluster) 
     made.wait_until_all()
 
 
+@pytest.mark.slow
 def test_of_two_overrides_at_once_all_follow_one(made: Cluster) -> None:
     with ThreadPoolExecutor(2) as together:
         list(together.map(lambda one: _order(made, *one), (("ns1", "down"), ("ns2", "up"))))
@@ -117,6 +120,7 @@ def test_of_two_overrides_at_once_all_follow_one(made: Cluster) -> None:
 # --- etcd failures --------------------------------------------------------------------------------
 
 
+@pytest.mark.slow
 def test_a_lost_leader_of_etcd_is_replaced(made: Cluster) -> None:
     lost = made.etcds.running[made.etcds.leader()]
     lost.send(signal.SIGSTOP)
@@ -129,6 +133,7 @@ def test_a_lost_leader_of_etcd_is_replaced(made: Cluster) -> None:
     made.wait_until_all()
 
 
+@pytest.mark.slow
 def test_no_answer_waits_for_etcd(made: Cluster) -> None:
     etcds = made.etcds.running.values()
 
@@ -152,6 +157,7 @@ def test_no_answer_waits_for_etcd(made: Cluster) -> None:
     made.wait_until_well()
 
 
+@pytest.mark.slow
 def test_without_etcd_each_goes_on_alone_also_after_a_restart(made: Cluster) -> None:
     for one in made.etcds.running.values():
         one.send(signal.SIGSTOP)
@@ -209,6 +215,7 @@ def _cuts() -> Iterator[Cut]:
 
 
 @pytest.mark.timeout(SECONDS + 300)
+@pytest.mark.slow
 def test_no_cut_takes_a_node_out_that_a_majority_reaches(made: Cluster) -> None:
     with ExitStack() as stack:
         seen = {
@@ -251,6 +258,7 @@ def _tell(made: Cluster, what: str, seen: Mapping[str, AnswersSeen]) -> None:
     )
 
 
+@pytest.mark.slow
 def test_a_flapping_node_is_held_out_everywhere_but_not_by_one_member(tmp_path: Path) -> None:
     def entries(node: str) -> list[Mapping[str, Any]]:
         statuses = (control.status() for control in damping.members.values())
@@ -279,6 +287,7 @@ def test_a_flapping_node_is_held_out_everywhere_but_not_by_one_member(tmp_path: 
         assert [one["flapping"] for one in entries("server2")] == [True, False, False]
 
 
+@pytest.mark.slow
 def test_of_three_drains_at_once_one_is_refused(made: Cluster) -> None:
     def node(member: str, *words: str) -> int:
         return rrdns("-c", str(made.path(member)), "node", *words).returncode

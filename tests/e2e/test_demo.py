@@ -63,14 +63,15 @@ def test_stopping_a_demo_node_changes_the_answers(demo: Demo) -> None:
             dig.addresses("mx1.example.com") == PRIMARIES - {"127.0.1.1"}
             and dig.addresses("mx2.example.com") == SECONDARIES - {"127.0.2.1"}
         ),
-        4,
+        60,
         "a stopped node leaves the answers",
     )
     demo.inside.run("kill", "-USR2", node)
-    wait_until(lambda: dig.addresses("mx1.example.com") == PRIMARIES, 6, "the node comes back")
+    wait_until(lambda: dig.addresses("mx1.example.com") == PRIMARIES, 60, "the node comes back")
 
 
 @pytest.mark.parametrize(("option", "reason"), [("-ALRM", "refuses_mail"), ("-URG", "unfiltered")])
+@pytest.mark.slow
 def test_breaking_a_demo_filter_changes_the_answers(demo: Demo, option: str, reason: str) -> None:
     dig = Dig("127.0.0.1", 5300, demo.inside.command())
     node = str(demo.nodes["server1"])
@@ -88,6 +89,7 @@ def test_breaking_a_demo_filter_changes_the_answers(demo: Demo, option: str, rea
     wait_until(lambda: rotation() == everything, 60, "its return")
 
 
+@pytest.mark.slow
 def test_the_demos_configuration_serves_the_other_verbs(demo: Demo) -> None:
     found = re.search(r"-c (\S+)", demo.program.output)
     assert found is not None

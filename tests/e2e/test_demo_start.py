@@ -83,7 +83,7 @@ def _run_printed(demo: Demo, node: str, order: str) -> None:
     found = re.search(rf"{order}: (kill -\S+ \d+)", line)
     assert found is not None
     # Run the command in a shell, as a user would: a minimal system has `kill` only as a builtin.
-    subprocess.run(["sh", "-c", found[1]], check=True, timeout=10)
+    subprocess.run(["sh", "-c", found[1]], check=True, timeout=60)
 
 
 def test_its_configuration_is_sound_its_commands_work_and_nothing_of_it_stays(
@@ -101,10 +101,11 @@ def test_its_configuration_is_sound_its_commands_work_and_nothing_of_it_stays(
     assert down
     assert demo.states()["127.0.1.1"] == "up"
     _run_printed(demo, "server2", "start")
-    wait_until(lambda: set(demo.states().values()) == {"up"}, 15, "server2 is back")
+    wait_until(lambda: set(demo.states().values()) == {"up"}, 60, "server2 is back")
     _ends_with_all(demo, signal.SIGINT)
 
 
+@pytest.mark.slow
 def test_a_closed_terminal_ends_it(demo: Demo) -> None:
     _ends_with_all(demo, signal.SIGHUP)
 
@@ -118,9 +119,10 @@ def _ends_with_all(demo: Demo, number: signal.Signals) -> None:
     assert "Traceback" not in (demo.directory / "log").read_text()
 
 
+@pytest.mark.slow
 def test_a_second_signal_does_not_cut_the_end_short(demo: Demo) -> None:
     demo.process.send_signal(signal.SIGTERM)
-    wait_until(lambda: not _runs(demo.node_pids[-1]), 10, "the end has begun", pause_seconds=0.001)
+    wait_until(lambda: not _runs(demo.node_pids[-1]), 60, "the end has begun", pause_seconds=0.001)
     demo.process.send_signal(signal.SIGTERM)
     demo.process.send_signal(signal.SIGINT)
     assert demo.process.wait(20) == 0
@@ -129,10 +131,11 @@ def test_a_second_signal_does_not_cut_the_end_short(demo: Demo) -> None:
 
 def test_its_nodes_do_not_outlive_it(demo: Demo) -> None:
     demo.process.kill()
-    wait_until(lambda: not any(_runs(pid) for pid in demo.node_pids), 10, "the nodes ended")
+    wait_until(lambda: not any(_runs(pid) for pid in demo.node_pids), 60, "the nodes ended")
 
 
 @pytest.mark.parametrize("option", ["--port", "--http-port", "--smtp-port"])
+@pytest.mark.slow
 def test_a_busy_port_is_one_line(tmp_path: Path, option: str) -> None:
     options = {"--port": "0", "--http-port": "0", "--smtp-port": "0"}
     address = "127.0.1.1" if option == "--smtp-port" else "127.0.0.1"

@@ -68,7 +68,7 @@ monitor_delegation: {{resolver: {RESOLVER}, interval: 1s}}
         zones = {"test.": f"{START}@ NS ns.hoster.\n{records}"}
         dig = Dig(HOSTER[0], prefix=self.inside.command())
         with nsd(self.inside, self._new_directory(), HOSTER[:1], zones):
-            wait_until(lambda: "aa" in dig("test.", "SOA", check=False).flags, 10, "the parent")
+            wait_until(lambda: "aa" in dig("test.", "SOA", check=False).flags, 60, "the parent")
             yield
 
     @contextmanager
@@ -144,6 +144,7 @@ def test_doctor_reports_nodes_peers_and_notifications(lab: Lab) -> None:
         assert f"[{code}]\n  remedy: " in done.stdout
 
 
+@pytest.mark.slow
 def test_a_resolver_outage_neither_raises_nor_clears_the_alert(lab: Lab) -> None:
     def alert_codes() -> set[str]:
         return {
@@ -207,6 +208,7 @@ alerts: {{command: [/bin/true]}}
             assert ("[ds-mismatch]" if exit_code else "DS record matches our key") in done.stdout
 
 
+@pytest.mark.slow
 def test_a_zone_without_any_running_server_is_an_error(lab: Lab) -> None:
     path = lab.directory / "stopped.yaml"
     path.write_text(f"""\

@@ -150,6 +150,7 @@ def _rolling_restart() -> str:
     return script.replace("filter", "server")
 
 
+@pytest.mark.slow
 def test_the_manuals_rolling_restart_loses_no_mail(tmp_path: Path) -> None:
     port = free_port()
     health = f"port: {port}, interval: 1s, fast_interval: 300ms, damping: false"

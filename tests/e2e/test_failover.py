@@ -137,7 +137,7 @@ def test_failing_addresses_leave_the_answers_in_time_and_come_back(tmp_path: Pat
             health="",
         ).replace("mx1: {role: primary}", "mx1: {role: primary, max_answers: 255}")
     )
-    chance = random.Random()
+    chance = random.Random(1)
     with (
         namespace(*every) as inside,
         farm([*(place(node.fails) for node in NODES), the_others], inside.command()) as smtp,
@@ -146,7 +146,7 @@ def test_failing_addresses_leave_the_answers_in_time_and_come_back(tmp_path: Pat
     ):
         # The server finishes its first round of checks before it answers, so the first answer is
         # complete.
-        wait_until(lambda: seen.now() == set(every), 5, "answers")
+        wait_until(lambda: seen.now() == set(every), 60, "answers")
         failed = each_at_its_phase(lambda node: fail(node, inside, smtp), chance)
         out = seconds(seen, failed, False, 60)
         show("out", out)

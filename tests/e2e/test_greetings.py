@@ -2,6 +2,7 @@
 
 import asyncio
 import re
+import sys
 from pathlib import Path
 
 import pytest
@@ -38,7 +39,7 @@ def test_the_machines_own_name_may_be_no_name(name: str, path: Path) -> None:
     with crowd({"server1": strict}) as peers:
         text = path.read_text().replace("check: none", f"port: {peers['server1'].port}")
         path.write_text(text.replace("192.0.2.11", "127.0.0.1"))
-        prefix = [require_program("unshare"), "--uts", "python3", "-c", TAKE_NAME, name]
+        prefix = [require_program("unshare"), "--uts", sys.executable, "-c", TAKE_NAME, name]
         done = rrdns("-c", str(path), "probe", "server1", prefix=prefix)
     assert done.returncode == 0, done.stdout
 

@@ -65,7 +65,7 @@ def _sets(section: list[dns.rrset.RRset]) -> set[str]:
 
 def _ask(name: str, rrtype: str, port: int) -> tuple[object, ...]:
     query = dns.message.make_query(name, rrtype)
-    reply = dns.query.tcp(query, "127.0.0.1", port=port, timeout=5)
+    reply = dns.query.tcp(query, "127.0.0.1", port=port, timeout=60)
     soa = _sets([rrset for rrset in reply.authority if rrset.rdtype == 6])
     referral = not reply.answer and not soa
     # Ignore the optional records that NSD adds to a positive answer; ours are minimal.

@@ -187,6 +187,7 @@ def test_the_printed_changes_put_all_nodes_behind_all_names(live):
         assert sorted(output.split()) == sorted(NODES.values())
 
 
+@pytest.mark.slow
 def test_doctor_finds_what_only_a_drain_a_restart_or_a_receiver_would_show(live):
     live.publish(live.records)
     with live.replaced("ns2", "peers.key", "fedcba9876543210fedcba9876543210\n"):
@@ -207,6 +208,7 @@ def test_doctor_finds_what_only_a_drain_a_restart_or_a_receiver_would_show(live)
     assert live.findings() == {("example.test", "spf-rotation")}
 
 
+@pytest.mark.slow
 def test_a_delegation_that_was_lost_during_a_restart_alarms(live):
     live.publish(live.records)
     wait_until(lambda: live.status()["delegation"]["state"] == "ok", 60, "a good delegation")
@@ -231,6 +233,7 @@ FAULTS = {
 
 
 @pytest.mark.parametrize("code", FAULTS)
+@pytest.mark.slow
 def test_doctor_and_the_alert_name_a_broken_delegation(live, code):
     removed, added = FAULTS[code]
     expected = (MX1.rstrip("."), code)

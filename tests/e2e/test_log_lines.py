@@ -66,7 +66,7 @@ def test_one_line_for_each_thing_that_happens_and_none_for_a_query(
         before = server.output
         for _ in range(QUERIES):
             query = dns.message.make_query("mx1.example.com", "A")
-            dns.query.udp(query, "127.0.0.1", timeout=5, port=port)
+            dns.query.udp(query, "127.0.0.1", timeout=60, port=port)
         assert server.output == before
 
         nodes["server1"].kill()

@@ -46,7 +46,7 @@ class _Asker(Thread):
 
     def run(self) -> None:
         with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as asker:
-            asker.settimeout(10)
+            asker.settimeout(60)
             asker.connect(("127.0.0.1", self._port))
             while not self.stopping.is_set():
                 said = tuple(self._one(asker, packet) for packet in self._packets)
@@ -107,6 +107,7 @@ def test_a_reload_with_1000_changes_answers_from_the_old_set_until_the_new_one_i
         assert said in [before[:count] + after[count:] for count in range(len(before))]
 
 
+@pytest.mark.slow
 def test_30_reloads_keep_no_memory(path: Path, listed: Path) -> None:
     names = [f"customer{number}.test" for number in range(COUNT // 4)]
     _write(listed, names)

@@ -5,11 +5,14 @@ import re
 import subprocess
 from pathlib import Path
 
+import pytest
 from support.machines.netns import namespace, resolv_conf
 from support.machines.processes import background
 from support.machines.programs import require_program
 from support.servers.serving import rrdns, serving
 from support.waiting import wait_until
+
+pytestmark = pytest.mark.slow
 
 SERVER = "10.56.0.53"
 CONFIGURATION = f"""\

@@ -3,7 +3,6 @@
 import re
 import signal
 import socket
-from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
@@ -19,42 +18,42 @@ from bench.loads.dnsperf import parse, write_queries
 ADDRESSES = {"192.0.2.11", "192.0.2.21"}
 
 
-@pytest.fixture
-def load(port: int, tmp_path: Path) -> Iterator[Background]:
-    """A load of 2,000 queries a second for 6 s, which starts when the test requests the fixture."""
-    queries = write_queries(tmp_path)
-    queries.write_text("mx1.example.com A\nmx2.example.com A\ncustomer.test MX\n")
-    command = dnsperf(port, queries, seconds=6, rate=2000, timeout_seconds=2)
-    with background(command, tmp_path / "load.log") as run:
-        yield run
-
-
-def test_reloads_lose_no_query(
-    path: Path, port: int, tmp_path: Path, request: pytest.FixtureRequest
-) -> None:
+def test_reloads_lose_no_query(path: Path, port: int, tmp_path: Path) -> None:
     good = path.read_text()
     dig = Dig("127.0.0.1", port)
-    with serving(path) as server:
-        load: Background = request.getfixturevalue("load")
-        load.wait_for_output("Sending queries")
+    queries = write_queries(tmp_path)
+    queries.write_text("mx1.example.com A\nmx2.example.com A\ncustomer.test MX\n")
+
+    def reload_three_times(server: Background) -> None:
         path.write_text(good.replace("192.0.2.21", "192.0.2.22"))
         server.send(signal.SIGHUP)
         changed = {"192.0.2.11", "192.0.2.22"}
         wait_until(lambda: dig.addresses("mx1.example.com") == changed, 60, "the good file counts")
 
+        errors = server.output.count(f"{path}:")
         path.write_text(good.replace("role: primary", "role: nothing"))
         server.send(signal.SIGHUP)
-        server.wait_for_output(f"{path}:", 5)
+        wait_until(lambda: server.output.count(f"{path}:") > errors, 60, "the bad file's error")
         assert dig.addresses("mx1.example.com") == changed
 
         path.write_text(good)
         server.send(signal.SIGHUP)
         wait_until(lambda: dig.addresses("mx1.example.com") == ADDRESSES, 60, "the mended file")
-        assert load.process.poll() is None, "the reloads took longer than the load"
-        assert load.wait(20) == 0
-        answered = parse(load.output)
-        assert answered.sent > 10_000
-        assert (answered.lost, answered.good) == (0, answered.sent)
+
+    with serving(path) as server:
+        # Retry with a longer load, because on a busy machine the reloads may outlast it.
+        for seconds in (6, 30, 90):
+            command = dnsperf(port, queries, seconds=seconds, rate=2000, timeout_seconds=30)
+            with background(command, tmp_path / "load.log") as load:
+                load.wait_for_output("Sending queries")
+                reload_three_times(server)
+                has_outlived = load.process.poll() is None
+                assert load.wait(seconds + 60) == 0
+            answered = parse(load.output)
+            assert (answered.lost, answered.good) == (0, answered.sent)
+            if has_outlived and answered.sent > 10_000:
+                return
+    pytest.fail("the reloads took longer than the load, or the load was too small")
 
 
 def test_the_reload_command_reports_the_result(path: Path, port: int) -> None:
@@ -81,14 +80,14 @@ def test_a_reload_of_100000_domains_delays_no_answer(path: Path, port: int, tmp_
     queries = tmp_path / "queries.txt"
     queries.write_text("mx1.example.com A\ncustomer7.test MX\nwww.customer99999.test A\n")
     dig = Dig("127.0.0.1", port)
-    command = dnsperf(port, queries, seconds=4, rate=1000, timeout_seconds=2)
+    command = dnsperf(port, queries, seconds=4, rate=1000, timeout_seconds=30)
     with serving(path) as server, background(command, tmp_path / "load.log") as load:
         load.wait_for_output("Sending queries")
         with domains.open("a") as file:
             file.write("another.test\n")
         server.send(signal.SIGHUP)
         wait_until(lambda: dig("another.test", "MX").values, 60, "the new domain is answered")
-        assert load.wait(20) == 0
+        assert load.wait(60) == 0
         assert (parse(load.output).lost, parse(load.output).sent > 3000) == (0, True)
         latency = re.search(r"Average Latency \(s\): +([\d.]+)", load.output)
         assert latency is not None
@@ -126,7 +125,7 @@ def test_sigterm_answers_pending_queries_and_exits_0(path: Path, port: int) -> N
         socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as asker,
     ):
         server.wait_for_output("ready")
-        asker.settimeout(5)
+        asker.settimeout(60)
         asker.connect(("127.0.0.1", port))
         # While the server is stopped with SIGSTOP, both the queries and the SIGTERM stay pending.
         server.send(signal.SIGSTOP)

@@ -176,7 +176,7 @@ def test_the_end_of_an_override_does_not_depend_on_who_is_running(site: Site) ->
         server.wait_for_output("event=override_expired node=server1")
         # The expired override is already gone from the first answer.
         assert site.addresses() == BOTH
-        wait_until(lambda: not site.control.overrides(), 10, "the end of the second one")
+        wait_until(lambda: not site.control.overrides(), 60, "the end of the second one")
         assert time.time() >= ends[1] - 0.1
 
 

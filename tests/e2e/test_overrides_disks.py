@@ -41,6 +41,7 @@ def path(tmp_path: Path, port: int) -> Path:
     return made
 
 
+@pytest.mark.slow
 def test_a_kill_in_the_middle_of_a_write_loses_nothing_that_was_acknowledged(
     path: Path, state: Path, port: int
 ) -> None:

@@ -121,7 +121,7 @@ def test_over_10000_queries_weights_are_met_within_2_percent(
     leads: Counter[int] = Counter()
     with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as asker:
         asker.connect((settled[0].address, settled[0].port))
-        asker.settimeout(5)
+        asker.settimeout(60)
         for _ in range(10_000):
             asker.send(make_query("odd.example.com."))
             leads[first_address(asker.recv(512))[-1] - 100] += 1
@@ -136,6 +136,7 @@ def test_cut_answers_give_each_its_places(settled: tuple[Dig, Control]) -> None:
     assert Counter(place for order in orders for place in order) == {ONE: 6, TWO: 6, THREE: 6}
 
 
+@pytest.mark.slow
 def test_a_node_that_flaps_with_every_query_leaves_the_others_even(
     settled: tuple[Dig, Control],
 ) -> None:

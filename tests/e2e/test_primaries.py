@@ -14,6 +14,8 @@ from support.servers.serving import configuration, rrdns, serving
 from support.waiting import wait_until
 from support.zones.owners import owned
 
+pytestmark = pytest.mark.slow
+
 DEADLINE_SECONDS = 60
 SECRET = "MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY="
 # BIND gets 127.0.0.1, because it listens only on addresses that are assigned to an interface.

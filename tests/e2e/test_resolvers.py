@@ -8,6 +8,8 @@ import pytest
 from support.servers.resolvers import VARIANTS, Resolver, Variant, resolver
 from support.servers.small_internet import HUGE, LARGE, ROLES, SmallInternet, behind, small_internet
 
+pytestmark = pytest.mark.slow
+
 # Maps each filtered domain to the zone of its MX hosts.
 DOMAINS = {
     "customer.test": "example.com",

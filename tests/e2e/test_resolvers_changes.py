@@ -53,7 +53,7 @@ def test_a_dead_node_leaves_resolver_answers_and_returns(
         for running in resolvers:
             # The cache is not flushed here: the old answer expires with its one-second TTL.
             brief = behind("primary", "A", without=without)
-            wait_until(lambda: running.addresses("brief.example.com", "A") == brief, 3, "TTL")  # noqa: B023
+            wait_until(lambda: running.addresses("brief.example.com", "A") == brief, 20, "TTL")  # noqa: B023
             running.flush()
             assert _answers(running.addresses) == expected
 

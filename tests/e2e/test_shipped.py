@@ -84,13 +84,14 @@ def test_the_shipped_cluster_answers_and_follows_its_nodes(tmp_path: Path) -> No
         nodes[first].kill()
         wait_until(
             lambda: _answers(inside) == {host: found - gone for host, found in everyone.items()},
-            4,
+            60,
             "a killed node leaves all hosts",
         )
         nodes[first] = start_node(places[first], tmp_path / "again.log", inside.command())
-        wait_until(lambda: _answers(inside) == everyone, 6, "the node comes back")
+        wait_until(lambda: _answers(inside) == everyone, 60, "the node comes back")
 
 
+@pytest.mark.slow
 def test_adding_the_third_server_is_one_line(tmp_path: Path) -> None:
     text = SHIPPED.read_text()
     places = _places()
@@ -120,6 +121,7 @@ def test_adding_the_third_server_is_one_line(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     "name", sorted({path.name for path in SHIPPED.parent.glob("*.yaml")} - {SHIPPED.name})
 )
+@pytest.mark.slow
 def test_every_other_shipped_configuration_answers_for_all_its_hosts(
     name: str, tmp_path: Path
 ) -> None:

@@ -28,6 +28,8 @@ from support.waiting import wait_until
 from support.wire.accepting import accepting
 from support.wire.asking import Dig
 
+pytestmark = pytest.mark.slow
+
 ROOT, SERVER = "198.18.0.1", "198.18.1.1"
 ZONES = ("example.test", "customer.test")
 NODES = ("198.18.2.1", "198.18.2.2")

@@ -98,7 +98,7 @@ class Site:
 
     def ask(self, name, rrtype):
         query = dns.message.make_query(name, rrtype)
-        reply = dns.query.udp(query, "127.0.0.1", 10, self.port)
+        reply = dns.query.udp(query, "127.0.0.1", 60, self.port)
         return {str(rdata) for rrset in reply.answer for rdata in rrset}
 
     def answered(self):
@@ -165,7 +165,10 @@ def test_intact_files_raise_no_alarm(with_every_file):
         assert site.answered() == DOMAINS
 
 
-@pytest.mark.parametrize("damage", DAMAGES)
+@pytest.mark.parametrize(
+    "damage",
+    [name if name == "zeroed" else pytest.param(name, marks=pytest.mark.slow) for name in DAMAGES],
+)
 def test_every_damaged_file_is_reported_and_preserved(with_every_file, damage):
     site, state = with_every_file, with_every_file.state
     lists = {str(path.relative_to(state)) for path in state.glob("sources/*")}
@@ -268,6 +271,7 @@ def truncate_files(state):
 
 
 @pytest.mark.parametrize("accident", [replace_directory, empty_directory, truncate_files])
+@pytest.mark.slow
 def test_a_running_server_writes_lost_state_again(site, accident):
     with serving(site.path):
         site.fill()
@@ -304,6 +308,7 @@ def test_an_older_backup_removes_no_acknowledged_domain(filled):
         assert filled.ask("later.test", "MX")
 
 
+@pytest.mark.slow
 def test_a_missing_directory_is_reported_until_it_is_back(filled):
     with serving(filled.path):
         filled.state.rename(filled.directory / "removed")

@@ -35,7 +35,7 @@ def test_the_website_is_the_owners_and_the_mail_the_profiles(tmp_path: Path, por
 
     def answer(name: str, rrtype: str) -> list[str]:
         query = dns.message.make_query(name, rrtype)
-        reply = dns.query.udp(query, "127.0.0.1", timeout=5, port=port)
+        reply = dns.query.udp(query, "127.0.0.1", timeout=60, port=port)
         return sorted(str(rdata) for rrset in reply.answer for rdata in rrset)
 
     filtered = ["10 mx1.example.com.", "20 mx2.example.com."]

@@ -24,6 +24,7 @@ def stream_target(snapshot: Snapshot) -> Iterator[StreamTarget]:
 
 
 @pytest.mark.parametrize("seed", range(3))
+@pytest.mark.slow
 def test_packets(snapshot: Snapshot, seed: int) -> None:
     target = PacketTarget(snapshot)
     for data in mutated(packets(), PACKETS // 3, seed):

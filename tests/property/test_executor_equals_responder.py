@@ -122,6 +122,7 @@ def test_executors_match_the_responder(data: st.DataObject) -> None:
 
 @settings(BOUNDED, max_examples=7)
 @given(st.data())
+@pytest.mark.slow
 def test_executor_proofs_match_the_responder(data: st.DataObject) -> None:
     config = data.draw(configs())
     snapshot = presigned(signed(make_snapshot(config, data.draw(healths(config)))))
@@ -135,6 +136,7 @@ def test_executor_proofs_match_the_responder(data: st.DataObject) -> None:
 
 @BOUNDED
 @given(st.data())
+@pytest.mark.slow
 def test_a_reply_respects_its_size_limit_and_the_query(data: st.DataObject) -> None:
     config = data.draw(configs())
     snapshot = make_snapshot(config, {})
@@ -156,6 +158,7 @@ def test_a_reply_respects_its_size_limit_and_the_query(data: st.DataObject) -> N
 
 @BOUNDED
 @given(st.data())
+@pytest.mark.slow
 def test_a_configured_host_has_an_address_whatever_its_nodes_do(data: st.DataObject) -> None:
     config = data.draw(configs())
     snapshot = make_snapshot(config, data.draw(healths(config)), overrides=data.draw(overrides()))

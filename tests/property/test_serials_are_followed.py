@@ -25,6 +25,8 @@ from rrdns.service import serials as module
 from rrdns.service.serials import ZoneSerials
 from rrdns.store.serials import Serials
 
+pytestmark = pytest.mark.slow
+
 OWN, SHOP, BLOG = map(from_text, ("example.com", "shop.test", "blog.test"))
 CONFIGURATION = """\
 server: {{listen: ["127.0.0.1:5399"], http: null, control: c.sock, state_directory: here}}

@@ -22,6 +22,8 @@ from rrdns.model.zones import Contents, RRset
 from rrdns.table.compiler import compile_table
 from rrdns.zonefile.rdata import rdata_text
 
+pytestmark = pytest.mark.slow
+
 TCP = 2
 LABELS = ("a", "b", "c", "B-", "*", "mx")
 APEXES = ("a.", "b.a.", "c.b.a.", "test.", "b.test.", "a.b.test.", ".")

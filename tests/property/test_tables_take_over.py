@@ -2,6 +2,7 @@
 
 from dataclasses import replace
 
+import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 from support.stages.executors import BUILT
@@ -17,6 +18,8 @@ from rrdns.model.zones import Zone
 from rrdns.selection.snapshot import make_snapshot
 from rrdns.table.compiler import compile_table
 from rrdns.table.table import Entry, Node, Rotor, Table
+
+pytestmark = pytest.mark.slow
 
 BOUNDED = settings(max_examples=8, suppress_health_check=[HealthCheck.too_slow])
 

@@ -22,6 +22,7 @@ def build(tmp_path: Path, **words: str) -> subprocess.CompletedProcess[str]:
     )
 
 
+@pytest.mark.slow
 def test_without_a_compiler_the_build_goes_on(tmp_path: Path) -> None:
     done = build(tmp_path)
     assert done.returncode == 0, done.stderr
@@ -30,6 +31,7 @@ def test_without_a_compiler_the_build_goes_on(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize(("word", "optional"), [("", True), ("auto", True), ("require", False)])
+@pytest.mark.slow
 def test_a_failing_compiler_ends_a_build_only_where_it_is_required(
     monkeypatch: pytest.MonkeyPatch, word: str, optional: bool
 ) -> None:
@@ -41,6 +43,7 @@ def test_a_failing_compiler_ends_a_build_only_where_it_is_required(
     assert {extension.optional for extension in found} == {optional}
 
 
+@pytest.mark.slow
 def test_a_build_that_is_required_fails_without_a_compiler(tmp_path: Path) -> None:
     # Save time with stub .c files that Cython considers up to date: it checks only their first line
     # and modification time.

@@ -97,6 +97,7 @@ def test_a_missing_program_fails_under_ci(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize(("body", "fails"), [("pass", False), ("assert False", True)])
+@pytest.mark.slow
 def test_make_test_ends_with_the_number_of_skips_and_the_install_command(
     tmp_path: Path, body: str, fails: bool
 ) -> None:
@@ -117,9 +118,9 @@ def test_make_test_ends_with_the_number_of_skips_and_the_install_command(
 
 
 def test_the_skips_of_all_runs_are_added_up(monkeypatch: pytest.MonkeyPatch) -> None:
-    results = iter([run_tests.Result(1, 3), run_tests.Result(0, 4), run_tests.Result(0, 5)])
+    results = iter([run_tests.Result(1, 3), run_tests.Result(0, 4)])
     monkeypatch.setattr(run_tests, "run_pytest", lambda *_: next(results))
-    assert run_tests.run_quick(2, with_coverage=False) == run_tests.Result(status=1, skipped=12)
+    assert run_tests.run_quick_with_coverage("2") == run_tests.Result(status=1, skipped=7)
 
 
 def test_ci_uses_the_same_install_command() -> None:

@@ -4,6 +4,7 @@ import ast
 import re
 from collections.abc import Iterator
 from fnmatch import fnmatch
+from functools import cache
 from graphlib import TopologicalSorter
 from pathlib import Path
 
@@ -82,7 +83,10 @@ def _extension_imports() -> Iterator[tuple[str, str]]:
                 yield module, name
 
 
-IMPORTS = (*_internal_imports(), *_extension_imports())
+@cache
+def all_imports() -> tuple[tuple[str, str], ...]:
+    """Parse the source on first use: every parallel worker imports this file, and one runs it."""
+    return (*_internal_imports(), *_extension_imports())
 
 
 def _entries(directory: Path) -> set[str]:
@@ -107,19 +111,19 @@ def test_every_listed_pure_module_exists() -> None:
 def test_a_core_package_imports_only_itself_and_lower_layers() -> None:
     assert [
         (module, imported)
-        for module, imported in IMPORTS
+        for module, imported in all_imports()
         if (own := packages.core_package(module))
         and (other := packages.core_package(imported))
         and other != own
         and other.layer >= own.layer
     ] == []
-    assert ("server._loop", "executor._native") in IMPORTS
+    assert ("server._loop", "executor._native") in all_imports()
 
 
 def test_a_pure_module_imports_only_pure_modules() -> None:
     assert [
         (module, imported)
-        for module, imported in IMPORTS
+        for module, imported in all_imports()
         if packages.is_pure(module) and not packages.is_pure(imported)
     ] == []
 
@@ -165,7 +169,7 @@ def test_the_core_imports_only_the_listed_modules_of_features() -> None:
 def test_models_and_schemas_import_no_implementation_of_a_feature() -> None:
     assert [
         (module, imported)
-        for module, imported in IMPORTS
+        for module, imported in all_imports()
         if (own := packages.feature_role(module))
         and own[1] in packages.VALUE_ROLES
         and (other := packages.feature_role(imported))
@@ -188,7 +192,7 @@ def _is_command(module: str) -> bool:
 def test_only_commands_import_commands() -> None:
     assert [
         (module, imported)
-        for module, imported in IMPORTS
+        for module, imported in all_imports()
         if _is_command(imported) and not _is_command(module)
     ] == []
 

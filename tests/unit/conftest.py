@@ -29,6 +29,12 @@ def long_time_limits(monkeypatch: pytest.MonkeyPatch) -> None:
         monkeypatch.setattr(limit, 60.0)
 
 
+@pytest.fixture(autouse=True)
+def no_other_servers(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Keep a command that misses its server from querying every other server on the machine."""
+    monkeypatch.setattr("rrdns.cli.client.control_sockets", lambda: iter(()))
+
+
 @pytest.fixture
 def smtp_node() -> Iterator[SmtpNode]:
     """A demo SMTP node that listens on NODE_ADDRESSES."""

@@ -12,7 +12,7 @@ PROMETHEUS = DEPLOY / "prometheus"
 ALERT_CASES = [
     case
     for path in sorted(PROMETHEUS.glob("*_test.yml"))
-    for case in yaml.load(path.read_text(), yaml.BaseLoader)["tests"]
+    for case in yaml.load(path.read_text(), yaml.CBaseLoader)["tests"]
 ]
 DASHBOARD = DEPLOY / "grafana" / "dashboards" / "rrdns.json"
 # All dashboard panels, including those nested in collapsed rows.
@@ -28,7 +28,7 @@ def expressions() -> Iterator[tuple[str, str]]:
     for panel in PANELS:
         for target in panel["targets"]:
             yield panel["title"], target["expr"]
-    for group in yaml.safe_load((PROMETHEUS / "rules.yml").read_text())["groups"]:
+    for group in yaml.load((PROMETHEUS / "rules.yml").read_text(), yaml.CSafeLoader)["groups"]:
         for rule in group["rules"]:
             yield rule["alert"], rule["expr"]
 

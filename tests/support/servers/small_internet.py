@@ -218,4 +218,4 @@ def _wait_for_zones(dig: Dig, zones: Iterable[str]) -> None:
     def loaded() -> bool:
         return all("aa" in dig(zone, "SOA", check=False).flags for zone in zones)
 
-    wait_until(loaded, 10, f"{list(zones)} at {dig.address}")
+    wait_until(loaded, 60, f"{list(zones)} at {dig.address}")

@@ -65,6 +65,7 @@ def _resolve(text: str, files: Mapping[str, SourceFile]) -> None:
 @settings(max_examples=50)
 @given(mutated())
 @pytest.mark.untraced
+@pytest.mark.slow
 def test_a_mutated_configuration(text: str) -> None:
     _resolve(text, {})
 

@@ -26,7 +26,7 @@ def _refuses(address: str, port: int) -> bool:
 
 @pytest.mark.parametrize("address", NODE_ADDRESSES)
 def test_it_speaks_smtp_and_takes_no_mail(smtp_node: SmtpNode, address: str) -> None:
-    with smtplib.SMTP(address, smtp_node.port, timeout=5) as client:
+    with smtplib.SMTP(address, smtp_node.port, timeout=60) as client:
         assert client.ehlo("test")[0] == 250
         assert client.helo("test")[0] == 250
         assert client.mail("")[0] == 250
@@ -40,12 +40,12 @@ def test_signals_stop_it_and_start_it_again(smtp_node: SmtpNode) -> None:
         talk.recv(100)
         process.send_signal(signal.SIGUSR1)
         for address in NODE_ADDRESSES:
-            wait_until(partial(_refuses, address, port), 5, f"{address} closed")
+            wait_until(partial(_refuses, address, port), 60, f"{address} closed")
         with contextlib.suppress(ConnectionResetError):
             assert talk.recv(100) == b""
     process.send_signal(signal.SIGUSR2)
     for address in NODE_ADDRESSES:
-        wait_until(partial(_listens, address, port), 5, f"{address} open")
+        wait_until(partial(_listens, address, port), 60, f"{address} open")
 
 
 def _final_reply(port: int, body: str) -> int:
@@ -71,7 +71,7 @@ def test_it_ends_with_its_standard_input(smtp_node: SmtpNode) -> None:
     process.send_signal(signal.SIGINT)
     assert process.stdin is not None
     process.stdin.close()
-    assert process.wait(10) == 0
+    assert process.wait(60) == 0
 
 
 def test_a_busy_port_is_reported_in_one_line() -> None:

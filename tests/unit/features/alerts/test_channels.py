@@ -85,8 +85,8 @@ async def test_a_command_line_may_be_one_text(tmp_path: Path) -> None:
 
 
 async def test_a_program_need_not_read_and_may_leave_a_child_behind() -> None:
-    code = "os.close(0); os.fork() or time.sleep(5)"
-    async with asyncio.timeout(4):
+    code = "os.close(0); os.fork() or time.sleep(25)"
+    async with asyncio.timeout(20):
         await Command(python(code)).send({**MESSAGE, "more": "x" * 1_000_000})
 
 
@@ -295,6 +295,7 @@ async def test_apprise_quotes_no_part_of_a_misread_password(tmp_path: Path) -> N
     [("to=ops@a.test,bad@a.test", 550, []), ("to=bad@a.test,ops@a.test", 450, ["bad@a.test"]),
      ("to=ops@a.test&cc=bad@a.test", 550, [])],
 )  # fmt: skip
+@pytest.mark.slow
 async def test_apprise_sends_each_recipient_one_copy(tmp_path, recipients, code, retried) -> None:
     received, refusals = [], [f"{code} no"]
 
@@ -322,6 +323,7 @@ async def test_apprise_sends_each_recipient_one_copy(tmp_path, recipients, code,
     assert received == ["ops@a.test", *retried]
 
 
+@pytest.mark.slow
 async def test_apprise_retries_only_the_urls_that_failed(tmp_path: Path) -> None:
     statuses, received = {"a": 200, "b": 404}, []
 

@@ -355,6 +355,7 @@ def member(name: str, *alert_senders: str, alone: bool = False) -> Cluster:
     )
 
 
+@pytest.mark.slow
 async def test_in_a_cluster_one_server_sends(told: Told, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(alertsharing, "_OTHER_SECONDS", 0.1)
     async with Stage(None) as stage:

@@ -118,6 +118,7 @@ async def test_votes_count_while_a_member_connects_again(
     assert all(votes[TARGET] is Verdict.DOWN for votes in seen)
 
 
+@pytest.mark.slow
 async def test_overrides_without_etcd_are_passed_on_later(etcd: EtcdServer, tmp_path: Path) -> None:
     server = EtcdServer(tmp_path)
     async with member(_settings(server, "/two"), "ns1") as (one, _):
@@ -137,6 +138,7 @@ async def test_overrides_without_etcd_are_passed_on_later(etcd: EtcdServer, tmp_
         await until(lambda: one.alone, "ns1 is alone again")
 
 
+@pytest.mark.slow
 async def test_a_backup_of_etcd_brings_no_override_back(tmp_path: Path) -> None:
     server = EtcdServer(tmp_path)
     settings = _settings(server, "/backup")
@@ -160,6 +162,7 @@ def _fill(server: EtcdServer) -> None:
         server.ctl("put", "/other", "x" * 100_000)
 
 
+@pytest.mark.slow
 async def test_a_full_etcd_leaves_a_server_alone_until_it_takes_writes(
     tmp_path: Path, caplog: pytest.LogCaptureFixture
 ) -> None:
@@ -214,6 +217,7 @@ async def test_nonsense_below_the_prefix_is_ignored(etcd: EtcdServer) -> None:
         assert (heard.orders, heard.wakes) == ([], [])
 
 
+@pytest.mark.slow
 async def test_an_override_passes_an_etcd_that_answers_two_seconds_late(etcd: EtcdServer) -> None:
     delay, loop, transports = 0.0, asyncio.get_running_loop(), []
 
@@ -256,6 +260,7 @@ def guarded(tmp_path_factory: pytest.TempPathFactory) -> Iterator[EtcdServer]:
         yield server
 
 
+@pytest.mark.slow
 async def test_a_password_works_before_and_after_etcd_requires_it(
     guarded: EtcdServer, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

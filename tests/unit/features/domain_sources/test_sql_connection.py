@@ -132,6 +132,7 @@ with ThreadPoolExecutor() as threads:
 """
 
 
+@pytest.mark.slow
 def test_a_new_process_queries_all_kinds_of_database_at_once() -> None:
     done = subprocess.run([sys.executable, "-c", TOGETHER], capture_output=True, text=True)
     assert done.stdout.split() == ["unreachable"] * 4, done.stderr

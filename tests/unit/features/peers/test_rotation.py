@@ -67,6 +67,7 @@ async def _difference(here, there) -> set[str]:
 
 
 @pytest.mark.parametrize("policy", ["round-robin", "random", "weighted", "proportional"])
+@pytest.mark.slow
 async def test_one_drain_among_200_nodes_is_the_only_difference(
     tmp_path: Path, policy: str, method: str
 ) -> None:
