@@ -33,6 +33,19 @@ class Failure(Enum):
     UNFILTERED = auto()
     COMMAND = auto()
 
+    @property
+    def is_harmful(self) -> bool:
+        """Whether the sender stops at this node, instead of trying another address."""
+        return self in (Failure.REJECTS, Failure.KEEPS, Failure.UNFILTERED)
+
+
+class Harm(Enum):
+    """Whether a target's failures do lasting harm to the mail that is sent to it."""
+
+    NONE = auto()
+    POSSIBLE = auto()
+    KNOWN = auto()
+
 
 class Assessment(NamedTuple):
     """What the checks of one target amount to. Without a verdict, it counts as healthy.
@@ -71,6 +84,23 @@ class Assessment(NamedTuple):
     def counts_as_healthy(self) -> bool:
         """Whether the target may be in the answers while others are healthy."""
         return self.verdict is not Verdict.DOWN and not self.is_pending
+
+    @property
+    def harm(self) -> Harm:
+        """What the failures together do to mail.
+
+        An unreachable node does no harm, whatever a slower check saw before. Harm is only possible
+        if the cause is unknown, or if another failure may turn the sender away first.
+        """
+        if not self.failures:
+            is_unexplained = self.verdict is Verdict.DOWN and not self.is_draining
+            return Harm.POSSIBLE if is_unexplained else Harm.NONE
+        if Failure.UNREACHABLE in self.failures:
+            return Harm.NONE
+        harmful = {failure for failure in self.failures if failure.is_harmful}
+        if harmful and self.failures <= harmful | {Failure.COMMAND}:
+            return Harm.KNOWN
+        return Harm.POSSIBLE if harmful or Failure.COMMAND in self.failures else Harm.NONE
 
     @property
     def label(self) -> str:

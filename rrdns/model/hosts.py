@@ -134,6 +134,7 @@ class Selection:
     - `degraded`: none of the host's own targets in this family is healthy.
     - `stand_ins` are the members of the host's fallback, if too few of its own are healthy.
     - `one_at_a_time`: each answer contains only one of the selected addresses.
+    - `fillers` are those of the selected members that only make up the number of `min_healthy`.
     """
 
     host: Host
@@ -143,6 +144,7 @@ class Selection:
     degraded: bool
     stand_ins: tuple[Choice, ...] = ()
     one_at_a_time: bool = False
+    fillers: tuple[Member, ...] = ()
 
     @property
     def max_answers(self) -> int:
@@ -151,9 +153,14 @@ class Selection:
 
     @property
     def for_secondaries(self) -> tuple[Member, ...]:
-        """The members in a zone transfer. A secondary returns all of them in each answer."""
-        selected = self.selected
-        return (selected[self.host.rank % len(selected)],) if self.one_at_a_time else selected
+        """The members in a zone transfer. A secondary returns all of them in each answer.
+
+        Of addresses that take turns it gets one, so that its senders too reach the next MX host.
+        """
+        if not self.one_at_a_time:
+            return self.selected
+        best = [member for member in self.selected if member not in self.fillers]
+        return (best[self.host.rank % len(best)],)
 
     @property
     def selected(self) -> tuple[Member, ...]:

@@ -1,4 +1,4 @@
-"""The addresses that a host could answer with, and which of them are usable; see docs/health.md."""
+"""The addresses that a host could answer with, and which of them are usable."""
 
 from collections.abc import Iterable, Mapping, Sequence
 from enum import Enum, auto
@@ -6,7 +6,7 @@ from types import MappingProxyType
 from typing import NamedTuple
 
 from rrdns.model.assessment import UNASSESSED, Assessment, Assessments, Failure
-from rrdns.model.hosts import OWN_ADDRESS, Host, Member
+from rrdns.model.hosts import OWN_ADDRESS, Host, Member, Policy
 from rrdns.model.names import to_text
 from rrdns.model.targets import Dane, Override, Verdict
 
@@ -33,23 +33,32 @@ class Eligibility(Enum):
 
 
 class Candidate(NamedTuple):
-    """A host's member with its assessment for that host, before any override applies."""
+    """A host's member with its assessment for that host, before any override applies.
+
+    `is_spare` means that it has the weight 0, and that the host's policy is `proportional`.
+    """
 
     member: Member
     standing: Eligibility
     assessment: Assessment
     override: Override | None
+    is_spare: bool
 
     @property
-    def effective(self) -> Assessment:
-        """The assessment that counts: an override takes precedence over the checks."""
-        return self.assessment if self.override is None else Assessment(self.override.state)
+    def place(self) -> tuple[bool, int]:
+        """The operator's order of preference: the lowest is used first."""
+        return self.is_spare, self.member.tier
 
     @property
     def node(self) -> str:
         """The node that has this address. An address listed directly on a host is its own node."""
         member = self.member
         return member.target.address if member.role == OWN_ADDRESS else member.node
+
+    @property
+    def cannot_be_checked(self) -> bool:
+        """Whether the address counts as healthy only because this machine cannot check it."""
+        return self.assessment.is_unchecked and not self.is_working
 
     @property
     def is_working(self) -> bool:
@@ -77,7 +86,8 @@ def candidate(
     else:
         is_up = assessment.verdict is Verdict.UP
         standing = Eligibility.HEALTHY if is_up else Eligibility.UNVERIFIED
-    return Candidate(member, standing, assessment, override)
+    is_spare = not member.weight and host.policy == Policy.PROPORTIONAL
+    return Candidate(member, standing, assessment, override, is_spare)
 
 
 def _is_unfit(host: Host, member: Member, assessment: Assessment) -> bool:

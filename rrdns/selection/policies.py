@@ -70,6 +70,25 @@ def _stride(count: int) -> int:
     return -(-count // MAX_VARIANTS) or 1
 
 
+def with_fillers(
+    best: Sequence[bytes], fillers: Sequence[bytes], *, start: int, max_answers: int
+) -> AddressOrders:
+    """Return orders that begin with some of the `best` addresses and go on with some fillers.
+
+    Both take turns, and share each order by their numbers. An order has so few fillers that a
+    sender still has an attempt left for one of the best. `max_answers` is at least 2.
+    """
+    total = len(best) + len(fillers)
+    size = min(total, max_answers)
+    sure = max(1, size * len(best) // total)
+    heads = round_robin(best, set(best), start=start, max_answers=sure).variants
+    room = min(size - sure, _SENDER_ATTEMPTS - 1)
+    tails = round_robin(fillers, set(fillers), start=start, max_answers=room).variants
+    turns = range(min(MAX_VARIANTS, math.lcm(len(heads), len(tails))))
+    variants = (heads[turn % len(heads)] + tails[turn % len(tails)] for turn in turns)
+    return AddressOrders(tuple(variants), tuple(turns))
+
+
 # --- The policy `random`: shuffled address orders ---------------------------------------------
 
 

@@ -1,4 +1,4 @@
-"""Selection: which of its addresses a host answers with, and why; see docs/health.md.
+"""Selection: which of its addresses a host answers with, and why.
 
 Pure functions from a host and the states of its targets to selections.
 """
@@ -6,8 +6,8 @@ Pure functions from a host and the states of its targets to selections.
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import NamedTuple
 
-from rrdns.model.assessment import Assessments
-from rrdns.model.hosts import Choice, Host, MinHealthy, Policy, Selection
+from rrdns.model.assessment import Assessment, Assessments
+from rrdns.model.hosts import Choice, Host, MinHealthy, Selection
 from rrdns.model.names import to_text
 from rrdns.model.targets import Family
 from rrdns.selection.candidates import (
@@ -20,7 +20,7 @@ from rrdns.selection.candidates import (
     nodes_amid_load,
     nodes_to_hold_out,
 )
-from rrdns.selection.failopen import dead_nodes, most_promising
+from rrdns.selection.failopen import Answer, dead_nodes, fail_open, undrained
 
 __all__ = ["NO_OVERRIDES", "Overrides", "select"]
 
@@ -29,7 +29,6 @@ _USABLE = (Eligibility.HEALTHY, Eligibility.UNVERIFIED, Eligibility.FULL)
 _HEALTH_TEXT = {
     "up": "healthy",
     "unknown": "unknown, counts as healthy",
-    "pending": "new, not checked yet",
     "down": "down",
     "unfit": "its certificate is not valid for this host",
 }
@@ -38,6 +37,7 @@ _HEALTH_TEXT = {
 class _Pool(NamedTuple):
     """The candidates of one host in one address family.
 
+    - `need` is the required number of healthy addresses.
     - `usable` are the candidates that count as healthy.
     - `enough` are the candidates to return according to steps 1 and 2 of `select`. It is empty if
       too few are usable.
@@ -45,23 +45,13 @@ class _Pool(NamedTuple):
     """
 
     candidates: Sequence[Candidate] = ()
+    need: int = 0
     usable: Sequence[Candidate] = ()
     enough: Sequence[Candidate] = ()
     held_out: Sequence[Candidate] = ()
 
-    def of(self, standing: Eligibility) -> list[Candidate]:
-        return [each for each in self.candidates if each.standing is standing]
-
 
 _NO_POOLS = dict.fromkeys(_FAMILIES, _Pool())
-
-
-class _Answer(NamedTuple):
-    """The addresses of one family that a host returns."""
-
-    chosen: Sequence[Candidate] = ()
-    failopen: bool = False
-    one_at_a_time: bool = False
 
 
 def select(
@@ -84,22 +74,24 @@ def select(
       least one).
     - Step 2: the healthy addresses of all tiers, if together they reach the required number.
     - Step 3: the fallback's selection by steps 1 and 2, in the families that the host itself has.
-    - Step 4: the host fails open.
+      A healthy fallback also goes before own addresses that are pending.
+    - Step 4: the host fails open; see `fail_open`.
 
     A host with IPv4 addresses always returns at least one A record. A host with only IPv6 addresses
     always returns at least one AAAA record.
     """
     own = _pools(host, host, assessments, overrides)
-    lacking = [family for family in _FAMILIES if own[family].candidates and not own[family].enough]
+    lacking = [family for family in _FAMILIES if _is_lacking(own[family])]
     spare = _NO_POOLS
     if fallback is not None and lacking:
         pools = _pools(host, fallback, assessments, overrides)
         spare = {**spare, **{family: pools[family] for family in lacking}}
     ipv4, ipv6 = (
-        _answer(host, own, spare, family, has_alternative=has_alternative) for family in _FAMILIES
+        _answer(host, own[family], spare[family], own[other], has_alternative=has_alternative)
+        for family, other in (_FAMILIES, _FAMILIES[::-1])
     )
-    if ipv4.chosen and _is_ipv6_dispensable(ipv4, ipv6, has_alternative=has_alternative):
-        ipv6 = _Answer()
+    if ipv4.best and _is_ipv6_dispensable(ipv4, ipv6, has_alternative=has_alternative):
+        ipv6 = Answer()
     return {
         family: _selection(host, family, own[family], spare[family], answer)
         for family, answer in zip(_FAMILIES, (ipv4, ipv6), strict=True)
@@ -120,39 +112,29 @@ def _pools(
     everyone = [each for candidates in families.values() for each in candidates]
     amid_load = nodes_amid_load(everyone)
     flapping = nodes_to_hold_out(everyone, amid_load)
-    families = {family: keep_full(each, amid_load) for family, each in families.items()}
-    uses_weights = host.policy == Policy.PROPORTIONAL
     return {
-        family: _pool(candidates, owner.min_healthy, flapping, uses_weights=uses_weights)
+        family: _pool(keep_full(candidates, amid_load), owner.min_healthy, flapping)
         for family, candidates in families.items()
     }
 
 
 def _pool(
-    candidates: Sequence[Candidate],
-    min_healthy: MinHealthy,
-    flapping: Collection[str],
-    *,
-    uses_weights: bool,
+    candidates: Sequence[Candidate], min_healthy: MinHealthy, flapping: Collection[str]
 ) -> _Pool:
-    # Pending addresses (new, not yet checked) count only if no other is usable. So a reload that
-    # adds dead nodes changes neither the required healthy count nor a fail-open answer.
-    considered = [each for each in candidates if each.standing is not Eligibility.PENDING]
-    usable = [each for each in considered if each.standing in _USABLE]
-    if not usable:
-        considered = list(candidates)
-        usable = [each for each in candidates if each.standing is Eligibility.PENDING]
-    if uses_weights and any(each.member.weight for each in usable):
-        considered = [each for each in considered if each.member.weight]
-        usable = [each for each in usable if each.member.weight]
-    need = _need(min_healthy, len(considered))
+    usable = [each for each in candidates if each.standing in _USABLE]
+    usable = usable or [each for each in candidates if each.standing is Eligibility.PENDING]
+    count = len(candidates)
+    if not all(each.is_spare for each in usable):
+        usable = [each for each in usable if not each.is_spare]
+        count -= sum(each.is_spare for each in candidates)
+    need = _need(min_healthy, count)
     if flapping:
         held_out = [each for each in usable if each.node in flapping and each.assessment.is_damped]
         steady = [each for each in usable if each not in held_out]
         enough = _enough(steady, need)
-        if any(each.is_working for each in enough):
-            return _Pool(candidates, steady, enough, held_out)
-    return _Pool(candidates, usable, _enough(usable, need))
+        if _any_works(enough):
+            return _Pool(candidates, need, steady, enough, held_out)
+    return _Pool(candidates, need, usable, _enough(usable, need))
 
 
 def _need(min_healthy: MinHealthy, count: int) -> int:
@@ -171,64 +153,50 @@ def _enough(usable: Sequence[Candidate], need: int) -> Sequence[Candidate]:
 # --- Using the fallback host, or failing open (steps 3 and 4 of `select`) ---------------------
 
 
+def _is_lacking(pool: _Pool) -> bool:
+    is_unproved = all(each.standing is Eligibility.PENDING for each in pool.enough)
+    return bool(pool.candidates) and is_unproved
+
+
+def _any_works(candidates: Iterable[Candidate]) -> bool:
+    return any(each.is_working for each in candidates)
+
+
 def _answer(
-    host: Host,
-    own: Mapping[Family, _Pool],
-    spare: Mapping[Family, _Pool],
-    family: Family,
-    *,
-    has_alternative: bool,
-) -> _Answer:
-    pool = own[family]
-    enough = pool.enough or spare[family].enough
-    if not pool.candidates or not all(map(_cannot_be_checked, enough)):
-        return _Answer(enough)
-    # Addresses that cannot be checked are returned, but may be dead too: add the failing ones.
-    failing = pool.of(Eligibility.FAILED)
-    usable = enough or pool.usable
-    if not usable and not failing:
-        # All of the host's own addresses are drained. They are the last resort, after the
-        # fallback's addresses.
-        usable, failing = spare[family].usable, spare[family].of(Eligibility.FAILED)
-        if not usable and not failing:
-            failing = pool.of(Eligibility.DRAINED)
-    dead = dead_nodes(own[Family.IPV6 if family is Family.IPV4 else Family.IPV4].candidates)
-    failing = most_promising(failing, dead, uses_weights=host.policy == Policy.PROPORTIONAL)
-    if usable and failing and failing[0].member.tier > min(each.member.tier for each in usable):
-        failing = []
-    if enough and not failing:
-        return _Answer(enough)
-    if not has_alternative or len(failing) < 2:
-        return _Answer([*usable, *failing], failopen=True)
-    # Return only one failing address, so that senders still reach the healthy MX host: Postfix
-    # tries five addresses across all MX hosts, and only two that get past the greeting.
-    if usable:
-        return _Answer([*usable, failing[host.rank % len(failing)]], failopen=True)
-    return _Answer(failing, failopen=True, one_at_a_time=True)
+    host: Host, own: _Pool, spare: _Pool, other_family: _Pool, *, has_alternative: bool
+) -> Answer:
+    enough = spare.enough if _any_works(spare.enough) else own.enough or spare.enough
+    has_failed = any(each.standing is Eligibility.FAILED for each in own.candidates)
+    is_doubtful = has_failed and all(each.cannot_be_checked for each in enough)
+    if not own.candidates or (enough and not is_doubtful):
+        return Answer(enough)
+    usable, candidates = enough or own.usable, own.candidates
+    if not usable and not has_failed:
+        # All of the host's own addresses are drained, so the fallback's go before them.
+        usable, candidates = spare.usable, [*undrained(spare.candidates), *candidates]
+    # Each answer must have a healthy address, which leaves no room for fillers in answers of one.
+    need = 1 if usable and host.max_answers == 1 else own.need
+    dead = dead_nodes(other_family.candidates)
+    return fail_open(usable, candidates, need, dead, has_alternative=has_alternative)
 
 
-def _cannot_be_checked(one: Candidate) -> bool:
-    return one.assessment.is_unchecked and not one.is_working
-
-
-def _is_ipv6_dispensable(ipv4: _Answer, ipv6: _Answer, *, has_alternative: bool) -> bool:
+def _is_ipv6_dispensable(ipv4: Answer, ipv6: Answer, *, has_alternative: bool) -> bool:
     """Return whether a host with an IPv4 answer should return no AAAA record.
 
     The reverse never happens: a sender without IPv6 bounces mail for a host without an A record.
     """
-    if all(each.standing is Eligibility.DRAINED for each in ipv6.chosen):
+    if not undrained(ipv6.best):
         return True
-    if ipv4.failopen:
-        # Each further address that does not work uses up one of the sender's attempts.
-        return has_alternative and not any(each.is_working for each in ipv6.chosen)
-    return ipv6.failopen and (has_alternative or any(each.is_working for each in ipv4.chosen))
+    # Each further address that does not work uses up one of the sender's attempts.
+    is_doubtful = not _any_works(ipv6.best) if ipv4.failopen else ipv6.failopen
+    return is_doubtful and (has_alternative or _any_works(ipv4.best))
 
 
 # --- Explaining why each address is returned or left out --------------------------------------
 
 
-def _selection(host: Host, family: Family, own: _Pool, spare: _Pool, answer: _Answer) -> Selection:
-    chosen = _identities(answer.chosen)
+def _selection(host: Host, family: Family, own: _Pool, spare: _Pool, answer: Answer) -> Selection:
+    chosen = _identities((*answer.best, *answer.fillers))
     by_fallback = not chosen.isdisjoint(_identities(spare.candidates))
     instead = ""
     if by_fallback and host.fallback is not None:
@@ -243,6 +211,7 @@ def _selection(host: Host, family: Family, own: _Pool, spare: _Pool, answer: _An
         degraded=bool(own.candidates) and not own.usable,
         stand_ins=_choices(spare, chosen, "" if by_fallback else "the fallback host is not used"),
         one_at_a_time=answer.one_at_a_time,
+        fillers=tuple(each.member for each in answer.fillers),
     )
 
 
@@ -265,10 +234,9 @@ def _choices(pool: _Pool, chosen: Collection[int], instead: str) -> tuple[Choice
         else:
             why += _why_left_out(each, instead, is_usable=id(each) in usable)
         is_full = each.standing is Eligibility.FULL
+        state = each.assessment if each.override is None else Assessment(each.override.state)
         choices.append(
-            Choice(
-                each.member, each.effective, is_selected, why, each.override, is_full, is_held_out
-            )
+            Choice(each.member, state, is_selected, why, each.override, is_full, is_held_out)
         )
     return tuple(choices)
 
@@ -279,21 +247,22 @@ def _state_text(one: Candidate) -> str:
         return f"{override.state} by an operator's override{reason}"
     if one.standing is Eligibility.DRAINED:
         return "drained by its agent"
+    if one.standing is Eligibility.PENDING:
+        return "has yet to pass its checks"
     return "full (421)" if one.standing is Eligibility.FULL else _HEALTH_TEXT[one.assessment.label]
 
 
 def _why_selected(one: Candidate, *, is_usable: bool) -> str:
     if one.standing is Eligibility.DRAINED:
-        return ", returned because the host has no other address"
+        return ", returned because the host has no safer address"
+    if not is_usable and one.standing in _USABLE:
+        return ", returned despite its weight 0 because too few others are healthy"
     if not is_usable:
         return ", returned because too few are healthy (fail open)"
     if one.standing is Eligibility.FULL:
         return ", returned because the other nodes are also under load"
-    return (
-        ", returned because no other address is healthy"
-        if one.standing is Eligibility.PENDING
-        else ""
-    )
+    is_pending = one.standing is Eligibility.PENDING
+    return ", returned because no other address is healthy" if is_pending else ""
 
 
 def _why_left_out(one: Candidate, instead: str, *, is_usable: bool) -> str:
@@ -301,6 +270,4 @@ def _why_left_out(one: Candidate, instead: str, *, is_usable: bool) -> str:
         return f", but too few addresses are healthy: {instead}"
     if is_usable:
         return ", kept in reserve: a lower tier has enough healthy addresses"
-    if one.standing is Eligibility.PENDING:
-        return ", stays out until its first check has a result"
     return ", kept in reserve: its weight is 0" if one.standing in _USABLE else ""

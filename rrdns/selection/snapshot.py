@@ -20,7 +20,7 @@ from rrdns.model.targets import Family, TargetKey
 from rrdns.model.zone_map import own_zones
 from rrdns.model.zones import Zone
 from rrdns.selection.candidates import candidate
-from rrdns.selection.policies import AddressOrders, round_robin, shuffled, weighted
+from rrdns.selection.policies import AddressOrders, round_robin, shuffled, weighted, with_fillers
 from rrdns.selection.proportional import proportional
 from rrdns.selection.select import NO_OVERRIDES, Overrides, select
 
@@ -200,13 +200,21 @@ def _host_answer(selection: Selection, seed: bytes, before: HostAnswer | None) -
     return HostAnswer(selection, orders.variants, orders.marks)
 
 
-def _content(selection: Selection) -> tuple[tuple[Member, ...], bool, bool]:
-    return selection.selected, selection.by_fallback, selection.one_at_a_time
+def _content(selection: Selection) -> tuple[object, ...]:
+    flags = selection.by_fallback, selection.failopen, selection.one_at_a_time
+    return selection.selected, selection.fillers, flags
 
 
 def _orders(selection: Selection, seed: bytes) -> AddressOrders:
     host, max_answers, members = selection.host, selection.max_answers, selection.selected
-    if host.policy == Policy.PROPORTIONAL:
+    if selection.fillers and max_answers > 1:
+        fillers = dict.fromkeys(member.target.packed for member in selection.fillers)
+        addresses = dict.fromkeys(member.target.packed for member in members)
+        best = [address for address in addresses if address not in fillers]
+        return with_fillers(best, [*fillers], start=host.rank, max_answers=max_answers)
+    # Weights describe nodes that work. They would leave a heavy one that is dead alone in answers.
+    policy = Policy.ROUND_ROBIN if selection.failopen else host.policy
+    if policy == Policy.PROPORTIONAL:
         return proportional(_address_weights(members), start=host.rank, max_answers=max_answers)
     choices = selection.choices
     if selection.by_fallback:
@@ -216,9 +224,9 @@ def _orders(selection: Selection, seed: bytes) -> AddressOrders:
     for choice in choices:
         weights.setdefault(choice.member.target.packed, choice.member.weight)
     selected = {member.target.packed for member in members}
-    if host.policy == Policy.RANDOM:
+    if policy == Policy.RANDOM:
         return shuffled(tuple(weights), selected, seed=seed + host.name, max_answers=max_answers)
-    if host.policy == Policy.WEIGHTED:
+    if policy == Policy.WEIGHTED:
         return weighted(weights, selected, start=host.rank, max_answers=max_answers)
     return round_robin(tuple(weights), selected, start=host.rank, max_answers=max_answers)
 

@@ -120,7 +120,7 @@ def _addresses(members_of: list[Member]) -> set[str]:
 
 
 class Written:
-    """A naive reference implementation of the first three selection steps of docs/health.md."""
+    """A naive reference implementation of the first three steps of `select`."""
 
     def __init__(self, found: Mapping[TargetKey, Assessment], said: Overrides) -> None:
         self.found, self.said = found, said
@@ -135,14 +135,8 @@ class Written:
                 return these
         return []
 
-    def considered(self, host: Host, family: Family) -> list[Member]:
-        states = {m: _effective(m, self.found, self.said) for m in host.considered(family)}
-        if {Assessed.UP, Assessed.UNKNOWN} & set(states.values()):
-            return [m for m, state in states.items() if state != Assessed.PENDING]
-        return list(states)
-
     def need(self, host: Host, family: Family) -> int:
-        count, wanted = len(self.considered(host, family)), host.min_healthy.value
+        count, wanted = len(host.considered(family)), host.min_healthy.value
         return max(
             1, min(count, ceil(count * wanted / 100) if host.min_healthy.percent else wanted)
         )
@@ -157,9 +151,17 @@ class Written:
 
     def by_steps_1_to_3(self, host: Host, fallback: Host | None, family: Family) -> set[str]:
         own = self.by_steps_1_and_2(host, family)
-        if own or fallback is None or not host.considered(family):
+        if fallback is None or not host.considered(family):
             return own
-        return self.by_steps_1_and_2(fallback, family)
+        spare = self.by_steps_1_and_2(fallback, family)
+        is_unproved = self.among(host, own) == {Assessed.PENDING}
+        if is_unproved and Assessed.UP in self.among(fallback, spare):
+            return spare
+        return own or spare
+
+    def among(self, host: Host, addresses: set[str]) -> set[Assessment]:
+        chosen = [m for m in host.members if m.target.address in addresses]
+        return {_effective(m, self.found, self.said) for m in chosen}
 
 
 @MANY
@@ -167,7 +169,7 @@ class Written:
 def test_a_selection_matches_the_design(
     world: tuple[Host, Host | None, dict[TargetKey, Assessment], Overrides],
 ) -> None:
-    """The last selection step, failing open, is covered by test_mail_arrives.py."""
+    """The last selection step, failing open, is covered by test_failing_open.py."""
     host, fallback, found, said = world
     written = Written(found, said)
     for family, selection in select(host, found, said, fallback).items():

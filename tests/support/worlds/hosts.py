@@ -47,8 +47,19 @@ def failing(*failures):
     return Assessment(Verdict.DOWN, frozenset(failures))
 
 
-# The letters that `situation` accepts in addition to those in LETTERS.
+# The letters that `situation` accepts in addition to those in LETTERS. There, "d" is down for a
+# cause that this server does not know, as by a cluster's vote or from before a restart.
 CONDITIONS = {
+    "c": failing(Failure.UNREACHABLE),
+    "s": failing(Failure.STALLS),
+    "k": failing(Failure.KEEPS),
+    "v": failing(Failure.UNFILTERED),
+    "m": failing(Failure.COMMAND),
+    "C": failing(Failure.REJECTS, Failure.UNREACHABLE),
+    "K": failing(Failure.REJECTS, Failure.KEEPS),
+    "T": failing(Failure.KEEPS, Failure.DEFERS),
+    "P": Assessment(Verdict.UP, is_pending=True),  # by a cluster's vote
+    "o": Assessment(Verdict.UP, frozenset({Failure.REJECTS})),  # outvoted by a cluster
     "t": failing(Failure.DEFERS),
     "r": failing(Failure.REJECTS),
     "a": Assessment(Verdict.DOWN, is_draining=True),  # drained by its agent

@@ -40,5 +40,12 @@ def test_stand_ins_are_answered_after_the_hosts_own() -> None:
     assert not unused.by_fallback
 
 
+def test_a_secondary_gets_all_members_or_one_of_the_best_that_take_turns() -> None:
+    selection = Selection(HOST, Family.IPV4, (ONE, OTHER), True, True, fillers=(ONE.member,))
+    assert (selection.for_secondaries, selection.max_answers) == ((ONE.member, OTHER.member), 8)
+    turns = replace(selection, one_at_a_time=True)
+    assert (turns.for_secondaries, turns.max_answers) == ((OTHER.member,), 1)
+
+
 def test_a_tlsa_record_is_formatted_as_in_a_zone_file() -> None:
     assert tlsa_text(b"\3\1\1\xab\xcd") == "3 1 1 abcd"

@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 from support.worlds.assessments import Assessed
-from support.worlds.hosts import count, make_host, numbers, situation
+from support.worlds.hosts import CONDITIONS, LETTERS, count, make_host, numbers, situation
 from support.worlds.tables import configure
 
 from rrdns.model.index import targets_of
@@ -27,12 +27,26 @@ def selected(v4, v6="", need=1, drained="", **options):
 @pytest.mark.parametrize(
     ("v4", "v6", "wanted"),
     [
-        ("d t t", "", ("23", "")),
-        ("d r t", "", ("3", "")),
-        ("d r d", "", ("2", "")),
-        ("d 2t", "", ("2", "")),
+        ("c t t", "", ("23", "")),
+        ("s s c", "", ("12", "")),
+        ("c r c", "", ("2", "")),
+        ("x c", "", ("1", "")),
+        # Any of these failures may be the checks' own.
+        ("r r r", "", ("123", "")),
+        ("r r t", "", ("123", "")),
+        ("r t c", "", ("12", "")),
+        ("s t t", "", ("123", "")),
+        ("d m t", "", ("123", "")),
+        # A harm that most nodes do not show is real, and so is a further fault.
+        ("r t t", "", ("23", "")),
+        ("v s t", "", ("23", "")),
+        ("r r v", "", ("12", "")),
+        ("r K K", "", ("1", "")),
+        ("r r C", "", ("12", "")),
+        # Each way of failing stays with its lowest tier.
+        ("c 2t", "", ("2", "")),
         ("t 2t", "", ("1", "")),
-        ("x d", "", ("1", "")),
+        ("t 2r 3r", "", ("12", "")),
         # The IPv6 health checks reveal that node 1 is dead. Node 3 has no IPv6 address, so it is
         # still returned.
         ("d d d", "d u", ("23", "2")),
@@ -45,7 +59,7 @@ def selected(v4, v6="", need=1, drained="", **options):
         # instead of them.
         ("l d d", "", ("123", "")),
         ("l d u", "", ("13", "")),
-        ("l 2d", "", ("1", "")),
+        ("l c a", "", ("12", "")),
         ("d d", "l l", ("12", "12")),
     ],
 )
@@ -62,12 +76,108 @@ def test_the_most_promising_addresses_are_returned(v4, v6, wanted):
         ("", "d d", 1, ("", "12*")),
         ("d", "", 1, ("1", "")),
         ("u d d d d d", "", 2, ("12", "")),
+        ("l d d", "", 1, ("1", "")),
         ("d d", "u u", 1, ("12*", "12")),
         ("? ?", "d d", 1, ("12", "")),
     ],
 )
 def test_an_answer_has_one_failing_address_while_another_host_is_healthy(v4, v6, need, wanted):
     assert selected(v4, v6, need, has_alternative=True) == wanted
+
+
+@pytest.mark.parametrize(
+    ("v4", "drained", "wanted"),
+    [
+        ("r c c", "", "23*"),
+        ("v t t", "", "23*"),
+        ("k 2c", "", "2"),
+        ("r r t", "", "3"),
+        ("r r r", "", "123*"),
+        ("r K", "", "1"),
+        ("s t c", "", "2"),
+        ("s s c", "", "12*"),
+        # A node that takes no connection does no harm now, but may when it is back.
+        ("r C", "", "2"),
+        ("m C", "", "2"),
+        ("c C", "", "1"),
+        # Possible harm ranks between none and known harm.
+        ("d c", "", "2"),
+        ("m c", "", "2"),
+        ("d r", "", "1"),
+        ("T v", "", "1"),
+        # Only known harm brings a drained address back, and only a harmless one.
+        ("u r", "1", "1"),
+        ("a r", "", "1"),
+        ("u m", "1", "2"),
+        ("u c", "1", "2"),
+        ("v r", "1", "2"),
+        # The cluster's vote counts, not this server's own failed check.
+        ("o c", "", "1"),
+    ],
+)
+def test_the_least_harmful_addresses_are_returned_while_another_host_works(v4, drained, wanted):
+    assert selected(v4, drained=drained, has_alternative=True) == (wanted, "")
+
+
+@pytest.mark.parametrize(
+    ("v4", "need", "alone", "beside_another_host"),
+    [
+        ("u r r r r", 3, "123", "123"),
+        ("u r d 2c t", 2, "15", "15"),
+        ("u r d 2c t", 3, "145", "145"),
+        ("u r d 2c t", 4, "1345", "1345"),
+        ("u t p P", 3, "134", "134"),
+        ("u a r", 3, "13", "13"),
+        ("r r t c", 3, "123", "134*"),
+        ("t t r", 3, "123", "123*"),
+        ("s c c", 2, "1", "12*"),
+    ],
+)
+def test_min_healthy_is_filled_up_with_the_least_harmful(v4, need, alone, beside_another_host):
+    assert selected(v4, need=need) == (alone, "")
+    assert selected(v4, need=need, has_alternative=True) == (beside_another_host, "")
+
+
+def test_a_pending_address_is_not_called_healthy_for_the_clusters_vote():
+    found = select(*situation("u P"))[Family.IPV4]
+    assert (numbers(found), found.choices[1].why) == ("1", "has yet to pass its checks")
+
+
+def test_a_secondary_never_gets_only_a_filler():
+    host, healths = situation("r c", min_healthy=count(2))
+    found = select(host, healths, has_alternative=True)[Family.IPV4]
+    assert (numbers(found), found.for_secondaries) == ("12", host.members[1:])
+
+
+def answers(states, options):
+    """Return the answers of a host whose first node is heavy, by their addresses' last octets."""
+    nodes = [f"n{n}: {{primary: 192.0.2.{n}, weight: {1 if n else 8}}}" for n in range(len(states))]
+    config = configure(f"""
+nodes: {{{", ".join(nodes)}}}
+zones:
+  example.com: {{nameservers: {{ns1: 198.51.100.53}}, hosts: {{mx1: {{role: primary, {options}}}}}}}
+""")
+    letters = zip(targets_of(config), states, strict=True)
+    healths = {target.key: (LETTERS | CONDITIONS)[letter] for target, letter in letters}
+    snapshot = make_snapshot(config, healths)
+    variants = snapshot.answers[from_text("mx1.example.com."), A].variants
+    return ["".join(str(address[-1]) for address in variant) for variant in variants]
+
+
+@pytest.mark.parametrize("policy", ["round-robin", "random", "weighted", "proportional"])
+@pytest.mark.parametrize(
+    ("states", "options", "wanted"),
+    [
+        ("ccu", "min_healthy: 2", ["20"]),
+        ("tuut", "min_healthy: 4, max_answers: 2", ["10", "23"]),
+        ("tuut", "min_healthy: 4, max_answers: 1", ["1", "2"]),
+        # Postfix tries five addresses.
+        ("uccccc", "min_healthy: 100%", ["01234", "02345", "03451", "04512", "05123"]),
+        ("sss", "min_healthy: 1", ["012", "120", "201"]),
+    ],
+)
+def test_the_policy_does_not_apply_while_a_host_fails_open(policy, states, options, wanted):
+    assert answers(states, f"policy: {policy}, {options}") == wanted
 
 
 def test_a_secondary_gets_one_of_the_addresses_that_take_turns():

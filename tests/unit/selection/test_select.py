@@ -1,4 +1,4 @@
-"""Address selection: cases for each step in docs/health.md, and invariants for every host."""
+"""Address selection: cases for each step of `select`, and invariants for every host."""
 
 from collections.abc import Mapping
 
@@ -29,14 +29,14 @@ from rrdns.selection.select import select
         ("d d d", count(1), "123", True, True),
         # The host fails open if fewer than `min_healthy` addresses are healthy.
         ("u u d", count(2), "12", False, False),
-        ("u d d", count(2), "123", True, False),
+        ("u d d", count(2), "12", True, False),
         ("u u u", count(9), "123", False, False),
         ("u u d", count(9), "123", True, False),
         ("u d d d", percent(25), "1", False, False),
-        ("u d d d d", percent(25), "12345", True, False),
+        ("u d d d d", percent(25), "12", True, False),
         ("u u d d d", percent(25), "12", False, False),
         ("u u d", percent(50), "12", False, False),
-        ("u d d", percent(50), "123", True, False),
+        ("u d d", percent(50), "12", True, False),
         ("u u", percent(100), "12", False, False),
         ("u d", percent(100), "12", True, False),
         ("u d", percent(300), "12", True, False),
@@ -59,18 +59,18 @@ from rrdns.selection.select import select
         ("d d 2d", count(1), "12", True, True),
         ("5d 5d 7d", count(1), "12", True, True),
         ("2d 1d", count(1), "2", True, True),
-        # Addresses that a reload added and that have no health check result yet ("p").
+        # Addresses that have yet to pass their checks ("p") fill up before failed ones.
         ("u p", count(1), "1", False, False),
         ("? p", count(1), "1", False, False),
         ("d p", count(1), "2", False, False),
         ("p", count(1), "1", False, False),
         ("p p", count(2), "12", False, False),
         ("d p", count(2), "12", True, False),
-        ("u p p", count(3), "1", False, False),
-        ("u p p", percent(100), "1", False, False),
-        ("u d p", count(2), "12", True, False),
+        ("u p p", count(3), "123", True, False),
+        ("u p p", percent(100), "123", True, False),
+        ("u d p", count(2), "13", True, False),
         ("p 2u", count(1), "2", False, False),
-        ("p 2u 2d", count(2), "23", True, False),
+        ("p 2u 2d", count(2), "12", True, False),
     ],
 )
 def test_one_family(
@@ -100,6 +100,7 @@ def test_one_family(
         ("? ?", "d d", count(1), ("12", "12")),
         ("d d", "? ?", count(1), ("12", "12")),
         ("u d", "u u", count(2), ("12", "12")),
+        ("u d", "d d", count(2), ("12", "")),
         ("u", "p", count(1), ("1", "1")),
         ("d", "", count(1), ("1", "")),
     ],
@@ -151,13 +152,13 @@ def test_a_host_without_members_answers_nothing() -> None:
             "u p",
             "",
             count(1),
-            ["healthy", "new, not checked yet, stays out until its first check has a result"],
+            ["healthy", "has yet to pass its checks"],
         ),
         (
             "d p",
             "",
             count(1),
-            ["down", "new, not checked yet, returned because no other address is healthy"],
+            ["down", "has yet to pass its checks, returned because no other address is healthy"],
         ),
         (
             "u 2u",
@@ -196,7 +197,7 @@ def test_any_host(v4: str, v6: str, min_healthy: MinHealthy) -> None:
     for one, other in (tuple(found.values()), tuple(found.values())[::-1]):
         if one.choices and not one.selected:
             assert other.selected
-            assert not other.failopen
+            assert not other.failopen or Assessed.UP in [each.assessment for each in other.choices]
 
 
 def check_family(
@@ -212,7 +213,7 @@ def check_family(
         if choice.selected and choice.assessment == Assessed.DOWN:
             assert selection.failopen
         if choice.selected and choice.assessment == Assessed.PENDING:
-            assert not any(healthy)
+            assert selection.failopen or not any(healthy)
     if selection.failopen:
         assert selection.selected
     if selection.degraded:

@@ -40,8 +40,10 @@ def make_fallback(
         (("d", "d"), ("d", "d"), ("1", "1"), True),
         (("d", "u"), ("u", "u"), ("5", "1"), False),
         (("d", "u"), ("d", "u"), ("1", "1"), True),
-        # A newly added address that is not checked yet is preferred to the fallback host.
-        (("p", ""), ("u", ""), ("1", ""), False),
+        # A pending address gets no mail while the fallback host is healthy.
+        (("p", ""), ("u", ""), ("5", ""), False),
+        (("p", ""), ("p", ""), ("1", ""), False),
+        (("p", ""), ("d", ""), ("1", ""), False),
     ],
 )
 def test_the_fallback_stands_in(
@@ -148,5 +150,5 @@ def test_all_down_by_override_fails_open() -> None:
     found = select(host, healths, overrides)[Family.IPV4]
     assert (numbers(found), found.failopen, found.degraded) == ("12", True, True)
     assert found.choices[0].why == (
-        "down by an operator's override (new disks), returned because the host has no other address"
+        "down by an operator's override (new disks), returned because the host has no safer address"
     )

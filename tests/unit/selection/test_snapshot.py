@@ -148,11 +148,11 @@ def test_the_same_address_of_a_fallback_has_its_place_in_that_ones_sequence() ->
     config = configure(SHARED)
     keys = {each.address: each.key for each in targets_of(config)}
     others = (keys["192.0.2.11"], keys["192.0.2.31"])
-    own = make_snapshot(config, dict.fromkeys(others, Assessed.PENDING))
+    own = make_snapshot(config, dict.fromkeys(keys.values(), Assessed.UP))
     by_fallback = make_snapshot(config, dict.fromkeys(others, Assessed.DOWN), previous=own)
-    assert leads(own, MX1) == leads(by_fallback, MX1) == [21]
+    assert (leads(own, MX1), leads(by_fallback, MX1)) == ([21, 31], [21])
     assert by_fallback.answers[MX1, A].selection.by_fallback
-    assert (own.answers[MX1, A].marks, by_fallback.answers[MX1, A].marks) == ((1,), (0,))
+    assert (own.answers[MX1, A].marks, by_fallback.answers[MX1, A].marks) == ((1, 2), (0,))
 
 
 def test_orders_of_another_configuration_are_not_taken_over() -> None:
