@@ -29,6 +29,7 @@ _USABLE = (Eligibility.HEALTHY, Eligibility.UNVERIFIED, Eligibility.FULL)
 _HEALTH_TEXT = {
     "up": "healthy",
     "unknown": "unknown, counts as healthy",
+    "pending": "has yet to pass its checks",
     "down": "down",
     "unfit": "its certificate is not valid for this host",
 }
@@ -247,8 +248,6 @@ def _state_text(one: Candidate) -> str:
         return f"{override.state} by an operator's override{reason}"
     if one.standing is Eligibility.DRAINED:
         return "drained by its agent"
-    if one.standing is Eligibility.PENDING:
-        return "has yet to pass its checks"
     return "full (421)" if one.standing is Eligibility.FULL else _HEALTH_TEXT[one.assessment.label]
 
 

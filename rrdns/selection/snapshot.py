@@ -14,7 +14,7 @@ from rrdns.model.index import Index, index_of
 from rrdns.model.names import Name, Prefix
 from rrdns.model.rrtypes import A
 from rrdns.model.settings import Config
-from rrdns.model.shards import OrderedShards, differing
+from rrdns.model.shards import differing
 from rrdns.model.snapshot import HostAnswer, HostKey, Snapshot
 from rrdns.model.targets import Family, TargetKey
 from rrdns.model.zone_map import own_zones
@@ -47,7 +47,7 @@ def make_snapshot(
     - `index` is the configuration's index, if the caller already has it.
     """
     index = index_of(config) if index is None else index
-    before = _answers({} if previous is None else previous.answers)
+    before = {} if previous is None else previous.answers
     zones = [] if previous is None else _changed_own(previous, config)
     hosts: Iterable[Host] = index.hosts_by_name.values()
     if previous is None:
@@ -78,10 +78,10 @@ def make_snapshot(
             if old is None or selection.choices or old.selection.host is not host:
                 new_answers[key] = _host_answer(selection, seed, old)
     if previous is not None and _same_names(previous, config, zones):
-        answers = before.changed(new_answers)
+        answers = {**before, **new_answers} if new_answers else before
     else:
         keys = ((name, family.rrtype) for name in index.hosts_by_name for family in Family)
-        answers = OrderedShards.of({key: new_answers.get(key) or before[key] for key in keys})
+        answers = {key: new_answers.get(key) or before[key] for key in keys}
     server = config.server
     secrets = server.cookie_secrets
     if not secrets and made_up_secret is not None:
@@ -132,10 +132,6 @@ def _degraded_hosts(previous: Snapshot, index: Index) -> Iterator[Host]:
         is_withheld = bool(selection.choices) and not answer.variants
         if (selection.failopen or is_withheld) and name in index.hosts_by_name:
             yield index.hosts_by_name[name]
-
-
-def _answers(answers: Mapping[HostKey, HostAnswer]) -> OrderedShards[HostKey, HostAnswer]:
-    return answers if isinstance(answers, OrderedShards) else OrderedShards.of(answers)
 
 
 def _misses(config: Config, index: Index) -> frozenset[Name]:

@@ -3,10 +3,11 @@
 from collections.abc import Mapping
 from math import ceil
 
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 from hypothesis.strategies import DrawFn
 from support.worlds.assessments import Assessed, fast_step, fresh
+from support.worlds.examples import for_examples
 from support.worlds.strategies import configs, members, needs, overrides
 
 from rrdns.health.check_state import valid_seconds
@@ -29,9 +30,6 @@ from rrdns.selection.snapshot import make_snapshot
 from rrdns.table.compiler import compile_table
 from rrdns.table.table import Table
 
-# Hypothesis is seeded, so a failure reproduces on every machine.
-BOUNDED = settings(max_examples=12)
-MANY = settings(max_examples=30)
 RESULTS = {
     "+": ProbeResult(Reason.OK),
     "-": ProbeResult(Reason.TIMEOUT, "banner"),
@@ -73,8 +71,9 @@ def test_flapping_makes_one_transition_for_each_fall_and_rise_at_most(
         since_transition = {"+": 0, "-": 0}
 
 
-@MANY
-@given(st.text(alphabet="+-.z", max_size=60), st.integers(1, 4), st.integers(1, 4))
+@for_examples(
+    st.text(alphabet="+-.z", max_size=60), st.integers(1, 4), st.integers(1, 4), few=15, many=200
+)
 def test_enough_results_in_a_row_decide_whatever_came_before(
     history: str, fall: int, rise: int
 ) -> None:
@@ -164,8 +163,7 @@ class Written:
         return {_effective(m, self.found, self.said) for m in chosen}
 
 
-@MANY
-@given(worlds())
+@for_examples(worlds(), few=15, many=200)
 def test_a_selection_matches_the_design(
     world: tuple[Host, Host | None, dict[TargetKey, Assessment], Overrides],
 ) -> None:
@@ -197,8 +195,7 @@ def _check_promises(selection: Selection, need: int) -> None:
         assert not any(choice.selected for choice in selection.choices)
 
 
-@MANY
-@given(worlds())
+@for_examples(worlds(), few=15, many=200)
 def test_a_host_answers_in_at_least_one_family(
     world: tuple[Host, Host | None, dict[TargetKey, Assessment], Overrides],
 ) -> None:
@@ -210,8 +207,7 @@ def test_a_host_answers_in_at_least_one_family(
             assert selection.selected == ()
 
 
-@MANY
-@given(worlds(), st.data())
+@for_examples(worlds(), st.data(), few=15, many=200)
 def test_better_health_never_removes_an_address(
     world: tuple[Host, Host | None, dict[TargetKey, Assessment], Overrides], data: st.DataObject
 ) -> None:
@@ -246,8 +242,7 @@ def _after(config: Config, events: list[tuple[int, str]], said: Overrides, every
     return table
 
 
-@BOUNDED
-@given(st.data())
+@for_examples(st.data(), few=4, many=25)
 def test_the_order_of_events_in_a_batch_does_not_matter(data: st.DataObject) -> None:
     config = data.draw(configs())
     said = data.draw(overrides())

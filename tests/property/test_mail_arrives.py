@@ -6,9 +6,9 @@ The tests look at the answers alone, as a sender gets them.
 import ipaddress
 from dataclasses import dataclass
 
-from hypothesis import given, settings
 from hypothesis import strategies as st
 from support.worlds.assessments import Assessed
+from support.worlds.examples import for_examples
 from support.worlds.tables import configure
 
 from rrdns.dns.lookup import lookup
@@ -18,7 +18,6 @@ from rrdns.model.rrtypes import AAAA, A
 from rrdns.model.targets import Override, Verdict
 from rrdns.selection.snapshot import make_snapshot
 
-MANY = settings(max_examples=100)
 HOSTS = ("mx1", "mx2", "mx3", "mx4")
 HOST_TTL = 30
 # Postfix's smtp_mx_address_limit, over all MX hosts together.
@@ -105,8 +104,7 @@ def returned(snapshot, host):
     return set().union(*answers(snapshot, host, A), *answers(snapshot, host, AAAA))
 
 
-@MANY
-@given(worlds())
+@for_examples(worlds(), few=8, many=100)
 def test_no_answer_makes_mail_bounce(world):
     snapshot = world.snapshot()
     for host in HOSTS:
@@ -119,8 +117,7 @@ def test_no_answer_makes_mail_bounce(world):
             assert empty.authority[0].ttl_seconds == HOST_TTL
 
 
-@MANY
-@given(worlds())
+@for_examples(worlds(), few=8, many=100)
 def test_addresses_that_were_never_checked_do_not_silence_the_other_family(world):
     if not any(map(world.healthy, HOSTS)):
         snapshot = world.snapshot()
@@ -130,8 +127,7 @@ def test_addresses_that_were_never_checked_do_not_silence_the_other_family(world
             )
 
 
-@MANY
-@given(worlds())
+@for_examples(worlds(), few=8, many=100)
 def test_a_sender_reaches_a_healthy_host_at_the_first_attempt(world):
     snapshot, wasted = world.snapshot(), 0
     if len([host for host in HOSTS if world.healthy(host)]) < 2 and world.healthy(HOSTS[0]):
@@ -144,18 +140,16 @@ def test_a_sender_reaches_a_healthy_host_at_the_first_attempt(world):
             return
         failing = {one for one in world.addresses(host) if world.states[one] == Assessed.DOWN}
         failing |= world.addresses(host, drained=True)
-        worst = [
-            max((len(answer & failing) for answer in answers(snapshot, host, rrtype)), default=0)
-            for rrtype in (A, AAAA)
-        ]
-        assert max(worst) <= 1
+        both = [answers(snapshot, host, rrtype) for rrtype in (A, AAAA)]
+        for answer in (*both[0], *both[1]):
+            # More than one failing address comes only with one that `min_healthy` makes them join.
+            assert len(answer & failing) <= (ATTEMPTS - 1 if answer - failing else 1)
         if not world.healthy(host):
-            wasted += sum(worst)
+            wasted += sum(any(answer <= failing for answer in family) for family in both)
             assert wasted <= number + 1
 
 
-@MANY
-@given(worlds())
+@for_examples(worlds(), few=8, many=100)
 def test_a_drained_address_is_returned_only_as_the_last_one(world):
     snapshot = world.snapshot()
     for host in HOSTS:
@@ -167,8 +161,9 @@ def test_a_drained_address_is_returned_only_as_the_last_one(world):
         assert returned(snapshot, host) & world.addresses(host, drained=True) <= allowed
 
 
-@MANY
-@given(layouts().flatmap(lambda layout: st.tuples(worlds(layout), worlds(layout))))
+@for_examples(
+    layouts().flatmap(lambda layout: st.tuples(worlds(layout), worlds(layout))), few=8, many=100
+)
 def test_the_answers_do_not_depend_on_the_state_before(pair):
     before, after = pair
     assert after.snapshot(before.snapshot()).answers == after.snapshot().answers

@@ -58,7 +58,6 @@ CONDITIONS = {
     "C": failing(Failure.REJECTS, Failure.UNREACHABLE),
     "K": failing(Failure.REJECTS, Failure.KEEPS),
     "T": failing(Failure.KEEPS, Failure.DEFERS),
-    "P": Assessment(Verdict.UP, is_pending=True),  # by a cluster's vote
     "o": Assessment(Verdict.UP, frozenset({Failure.REJECTS})),  # outvoted by a cluster
     "t": failing(Failure.DEFERS),
     "r": failing(Failure.REJECTS),

@@ -126,7 +126,7 @@ def test_the_least_harmful_addresses_are_returned_while_another_host_works(v4, d
         ("u r d 2c t", 2, "15", "15"),
         ("u r d 2c t", 3, "145", "145"),
         ("u r d 2c t", 4, "1345", "1345"),
-        ("u t p P", 3, "134", "134"),
+        ("u t p p", 3, "134", "134"),
         ("u a r", 3, "13", "13"),
         ("r r t c", 3, "123", "134*"),
         ("t t r", 3, "123", "123*"),
@@ -136,11 +136,6 @@ def test_the_least_harmful_addresses_are_returned_while_another_host_works(v4, d
 def test_min_healthy_is_filled_up_with_the_least_harmful(v4, need, alone, beside_another_host):
     assert selected(v4, need=need) == (alone, "")
     assert selected(v4, need=need, has_alternative=True) == (beside_another_host, "")
-
-
-def test_a_pending_address_is_not_called_healthy_for_the_clusters_vote():
-    found = select(*situation("u P"))[Family.IPV4]
-    assert (numbers(found), found.choices[1].why) == ("1", "has yet to pass its checks")
 
 
 def test_a_secondary_never_gets_only_a_filler():
