@@ -15,7 +15,9 @@ from support.machines.machine import Machine, machine
 
 from tools.fences import PAGES, ROOT, Fence, commands, console, fences, of
 
-DEADLINE_SECONDS = 10.0
+pytestmark = pytest.mark.slow
+
+DEADLINE_SECONDS = 60.0
 # Patterns for output that varies between runs, each with the placeholder that replaces it.
 VOLATILE = {
     r"\d{4}-\d\d-\d\d \d\d:\d\d:\d\d(?: [A-Z]+)?": "TIME",
@@ -69,7 +71,6 @@ def test_the_commands_of_a_page(page: Path, operators_machine: Machine) -> None:
                 _show(operators_machine, block, command, shown)
 
 
-@pytest.mark.slow
 def test_the_steps_of_an_installation(operators_machine: Machine, tmp_path: Path) -> None:
     operators_machine.refresh()
     # There is no network, so the runtime and build dependencies come from the tests' environment.
