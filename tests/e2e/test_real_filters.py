@@ -28,6 +28,8 @@ from support.wire.asking import Dig
 from bench.filters.programs import CUSTOMER_DOMAIN, from_manual
 from tools.fences import ROOT
 
+pytestmark = pytest.mark.slow
+
 NAME_SERVER = "198.51.100.53"
 NODES = {
     "healthy": "192.0.2.11",
