@@ -58,7 +58,9 @@ server:
   http: "127.0.0.1:{http}"
   control: {path.parent}/control.sock
   state_directory: null
-health: {{interval: 500ms, fast_interval: 500ms, helo: probe.test, recipient: a@customer.test}}
+# With a larger `fall`, a check that is overdue on a busy machine gets a second one beside it.
+health: {{interval: 500ms, fast_interval: 500ms, fall: 1,
+         helo: probe.test, recipient: a@customer.test}}
 nodes:
 {listed}zones:
   example.com:

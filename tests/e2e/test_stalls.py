@@ -143,7 +143,7 @@ def test_a_stall_blames_no_node(tmp_path: Path, port: int) -> None:
             paused.send(signal.SIGSTOP)
             wait_until(
                 lambda: min(probes_under_way(one, other) for one in (server, blocked)) > 20,
-                3,
+                6,
                 "probes under way",
             )
             server.send_all(signal.SIGSTOP)
@@ -152,7 +152,8 @@ def test_a_stall_blames_no_node(tmp_path: Path, port: int) -> None:
             server.send_all(signal.SIGCONT)
             resumed = time.monotonic()
             assert len(Dig("127.0.0.1", port).addresses("mx1.example.com")) == 8
-            assert time.monotonic() - resumed < 2
+            # The answer does not wait for a check, which would take its timeout of 8 s.
+            assert time.monotonic() - resumed < 8
             time.sleep(0.2)
             paused.send(signal.SIGCONT)
             # After the stall, every address is soon checked again.

@@ -16,6 +16,7 @@ from rrdns.cli import cli
 # Time limits after which the server goes on without a result. On a busy machine they would expire,
 # so the tests extend them; a test of such a limit sets its own.
 TIME_LIMITS = (
+    "rrdns.config.files.reading._SECONDS",
     "rrdns.server.native_udp._DRAIN_SECONDS",
     "rrdns.server.udp._DRAIN_SECONDS",
     "rrdns.service.checks._FIRST_ROUND_SECONDS",
@@ -24,7 +25,7 @@ TIME_LIMITS = (
 
 @pytest.fixture(autouse=True)
 def long_time_limits(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Keep the machine's speed from deciding what a start or a stop has finished."""
+    """Keep the machine's speed from deciding what a read, a start or a stop has finished."""
     for limit in TIME_LIMITS:
         monkeypatch.setattr(limit, 60.0)
 

@@ -9,7 +9,9 @@ from contextlib import contextmanager
 import dns.message
 import dns.rcode
 import dns.rrset
+import pytest
 
+from rrdns.dns.client.resolver import DnsClient
 from rrdns.model.endpoints import Endpoint
 
 
@@ -64,6 +66,17 @@ class FakeResolver:
         if name in self.refusing:
             reply.set_rcode(dns.rcode.REFUSED)
         return reply
+
+    def shorten_silence(self, monkeypatch: pytest.MonkeyPatch) -> None:
+        """Make a DnsClient give up quickly on a silent name, and wait long for any other."""
+        send = DnsClient._send
+
+        def with_timeout(client, question, rrtype, where, _seconds):
+            name = dns.message.from_wire(question).question[0].name.to_text()
+            is_silent = where == self.endpoint and name in self.silent
+            return send(client, question, rrtype, where, 0.05 if is_silent else 60.0)
+
+        monkeypatch.setattr(DnsClient, "_send", with_timeout)
 
     def clear(self) -> None:
         """Forget all records."""

@@ -10,9 +10,6 @@ from dataclasses import replace
 from rrdns.model.targets import ProbeResult, ProbeSettings, Reason, Target
 from rrdns.prober.probe import TranscriptLine, probe
 
-FAST = ProbeSettings(
-    connect_timeout_seconds=0.3, banner_timeout_seconds=0.3, command_timeout_seconds=0.3
-)
 PATIENT = ProbeSettings(
     connect_timeout_seconds=30, banner_timeout_seconds=30, command_timeout_seconds=30
 )

@@ -106,6 +106,7 @@ async def test_no_target_starves_while_others_flap() -> None:
         assert max(flaps) <= 3 * min(steady)
 
 
+@pytest.mark.slow
 async def test_starts_spread_over_the_interval(monkeypatch: pytest.MonkeyPatch) -> None:
     """Jitter moves starts to free time slots, however bunched they are at first."""
     # Turn off the batching of starts, so that 150 targets have to spread out as thousands would.
@@ -150,6 +151,7 @@ async def test_closing_waits_for_running_probes() -> None:
     await pacer.close()
 
 
+@pytest.mark.slow
 async def test_a_thousand_targets() -> None:
     many = [target(f"10.0.{number // 250}.{number % 250}") for number in range(1000)]
     async with Stage(*many) as stage:

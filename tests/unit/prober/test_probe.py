@@ -5,7 +5,7 @@ import socket
 from dataclasses import replace
 
 import pytest
-from support.smtp.peers import FAST, PATIENT, outcome, peer, probe_peer, target
+from support.smtp.peers import PATIENT, outcome, peer, probe_peer, target
 
 from rrdns.model.targets import Check, ProbeResult, Reason
 from rrdns.prober.probe import probe
@@ -16,10 +16,10 @@ async def test_a_peer_that_falls_silent_after_its_greeting() -> None:
         writer.write(b"220 mx\r\n")
         await reader.read()
 
-    result, transcript = await probe_peer(handler, FAST)
+    result, transcript = await probe_peer(handler, replace(PATIENT, command_timeout_seconds=0.3))
     assert outcome(result) == (Reason.TIMEOUT, "ehlo", None, None)
     assert [*result.seconds] == ["connect", "banner", "ehlo"]
-    assert 0.25 <= result.seconds["ehlo"] < 5
+    assert 0.25 <= result.seconds["ehlo"] < PATIENT.banner_timeout_seconds
     assert transcript[-1][1:] == ("*", "timeout in ehlo")
 
 
@@ -50,7 +50,7 @@ async def test_a_peer_that_answers_quit_late_delays_no_verdict() -> None:
 
     async with peer(handler) as port:
         probing = asyncio.create_task(
-            probe(target(port, FAST), helo="probe.test", on_verdict=verdicts.append)
+            probe(target(port), helo="probe.test", on_verdict=verdicts.append)
         )
         await quitting.wait()
         assert [outcome(verdict) for verdict in verdicts] == [(Reason.OK, None, 250, "mx")]
@@ -59,7 +59,7 @@ async def test_a_peer_that_answers_quit_late_delays_no_verdict() -> None:
         result = await probing
     assert outcome(result) == outcome(verdicts[0])
     assert [*result.seconds] == ["connect", "banner", "ehlo", "quit"]
-    assert 0.25 <= result.seconds["quit"] < 5
+    assert 0.25 <= result.seconds["quit"] < PATIENT.banner_timeout_seconds
     assert len(verdicts) == 1
 
 
@@ -84,12 +84,12 @@ async def test_a_peer_that_accepts_no_connection() -> None:
             for filler in fillers:
                 filler.setblocking(False)
                 filler.connect_ex(("127.0.0.1", port))
-            result = await probe(target(port, FAST))
+            result = await probe(target(port, replace(PATIENT, connect_timeout_seconds=0.3)))
         finally:
             for filler in fillers:
                 filler.close()
     assert outcome(result) == (Reason.TIMEOUT, "connect", None, None)
-    assert 0.25 <= result.seconds["connect"] < 5
+    assert 0.25 <= result.seconds["connect"] < PATIENT.banner_timeout_seconds
 
 
 async def test_a_tcp_check_sends_nothing() -> None:

@@ -50,8 +50,8 @@ async def test_a_resolver_that_stopped_answering_is_named(monkeypatch: pytest.Mo
 
 
 async def test_the_next_resolver_takes_the_place_of_one_that_gives_no_answers(monkeypatch):
-    monkeypatch.setattr(asker_module, "_TIMEOUT_SECONDS", 0.2)
     with fake_resolver("mx.test. 5 MX 1 mx.test.") as good, fake_resolver() as bad:
+        bad.shorten_silence(monkeypatch)
         for way in (bad.silent, bad.refusing):
             way |= {"mx.test.", "."}
             asker = DnsClient(bad.endpoint, 10_000, (good.endpoint,))

@@ -122,13 +122,14 @@ async def test_an_update_is_answered_before_a_silent_peer_times_out(monkeypatch)
 
 @pytest.mark.parametrize("is_secondary", [True, False])
 async def test_a_server_without_the_record_is_reported(monkeypatch, is_secondary):
-    monkeypatch.setattr(propagation, "TIMEOUT_SECONDS", 0.2)
+    monkeypatch.setattr(propagation, "TIMEOUT_SECONDS", 60)
     monkeypatch.setattr(propagation, "_TRANSFER_SECONDS", 0)
     with fake_resolver('_acme-challenge.mx1.example.com. 60 TXT "one"') as server:
         secondaries = (Secondary(ip_network("127.0.0.0/8")),) * is_secondary
         transfers = Transfers(secondaries=secondaries)
         async with started(other_servers=(server.endpoint,), transfers=transfers) as (_, acme):
             assert (await acme.set_texts("mx1.example.com", ["one"], 60))["troubles"] == []
+            monkeypatch.setattr(propagation, "TIMEOUT_SECONDS", 0.2)
             (problem,) = (await acme.set_texts("mx1.example.com", ["two"], 60))["troubles"]
     assert problem.startswith(f"{server.endpoint} lacks the record")
     assert ("transferred" in problem) == is_secondary

@@ -7,7 +7,6 @@ import dns.rrset
 import pytest
 from support.servers.fake_resolver import FakeResolver, fake_resolver
 
-from rrdns.dns.client import resolver as asker
 from rrdns.dns.client.resolver import ResolverUnavailableError
 from rrdns.features.audit.codes import Finding
 from rrdns.features.audit.expected import Exchange, Expected
@@ -91,8 +90,8 @@ async def test_questions_keep_the_rate() -> None:
 async def test_a_silent_domain_is_unanswered_while_the_resolver_lives(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    monkeypatch.setattr(asker, "_TIMEOUT_SECONDS", 0.2)
     with fake_resolver() as resolver:
+        resolver.shorten_silence(monkeypatch)
         resolver.silent.add("silent.test.")
         assert await _codes(resolver, "silent.test.") == {"silent.test.": {"unanswered"}}
 
@@ -100,8 +99,8 @@ async def test_a_silent_domain_is_unanswered_while_the_resolver_lives(
 async def test_a_silent_resolver_says_nothing_about_domains(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    monkeypatch.setattr(asker, "_TIMEOUT_SECONDS", 0.2)
     with fake_resolver() as resolver:
+        resolver.shorten_silence(monkeypatch)
         resolver.silent |= {".", "silent.test."}
         with pytest.raises(ResolverUnavailableError, match="does not answer: name another one"):
             await _codes(resolver, "silent.test.")

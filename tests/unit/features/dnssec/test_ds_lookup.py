@@ -23,7 +23,6 @@ async def test_the_ttl_is_the_one_that_the_parent_gives(records: tuple[str], ttl
 
 
 async def test_no_ds_is_something_else_than_no_knowledge(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("rrdns.dns.client.resolver._TIMEOUT_SECONDS", 0.05)
     with fake_resolver() as resolver:
         asker = DnsClient(resolver.endpoint, 10_000)
         assert not (await query_parent_ds(asker, ZONE, 5)).rdatas
@@ -33,6 +32,7 @@ async def test_no_ds_is_something_else_than_no_knowledge(monkeypatch: pytest.Mon
         with pytest.raises(ResolverUnavailableError, match="answers SERVFAIL"):
             await query_parent_ds(asker, ZONE, 5)
         resolver.silent.add("example.com.")
+        monkeypatch.setattr("rrdns.dns.client.resolver._TIMEOUT_SECONDS", 0.05)
         with pytest.raises(ResolverUnavailableError, match="gives no answer"):
             await query_parent_ds(asker, ZONE, 5)
 

@@ -122,6 +122,7 @@ async def test_a_server_that_is_not_there_or_says_nothing(monkeypatch: pytest.Mo
     async with _serving(handler) as url:
         with pytest.raises(FetchError, match=r"no complete response within 0\.2 s"):
             await _page(url).fetch()
+        monkeypatch.setattr(module, "_TIMEOUT_SECONDS", 60)
         with pytest.raises(FetchError, match="cannot be reached: ") as caught:
             await _page("http://127.0.0.1:1/?key=topsecret").fetch()
         assert "topsecret" not in str(caught.value)

@@ -71,7 +71,7 @@ async def test_the_first_primary_that_answers_well_counts() -> None:
 async def test_a_primary_that_does_not_answer_ixfr_gets_an_axfr_query(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    monkeypatch.setattr(module, "_SILENCE_SECONDS", 0.2)
+    monkeypatch.setattr(module, "_SILENCE_SECONDS", 3.0)
     silence: list[bytes | None] = [None]
     async with scripted(WHOLE) as server:
         known = (await fetch(APEX, [server.at()], None, PrimarySettings())).version
