@@ -13,7 +13,6 @@ from rrdns.config.schema_reader import JsonSchema, accepts
 from rrdns.config.yaml_hints import lone_address
 from rrdns.model.endpoints import Endpoint
 from rrdns.model.hosts import MinHealthy
-from rrdns.model.targets import ALL, ANY, MAJORITY, Quorum
 from rrdns.model.texts import shortened
 
 Reader = Callable[[Tree], Any]
@@ -49,7 +48,8 @@ def number_or_text(low: float, high: float, pattern: re.Pattern[str]) -> JsonSch
     return {**TEXT, "minimum": low, "maximum": high, "pattern": f"^(?:{pattern.pattern})$"}
 
 
-def _wanted(what: str, value: Tree) -> ValueError:
+def must_be(what: str, value: Tree) -> ValueError:
+    """Return the error for a value that is not `what`."""
     if isinstance(value, InvalidValue):
         return ValueError("")
     if value is None:
@@ -68,7 +68,7 @@ def shown(text: str) -> str:
 def text(value: Tree) -> str:
     """Read text. A YAML number is accepted as text, a YAML boolean is not."""
     if not isinstance(value, Scalar):
-        raise _wanted("text", value)
+        raise must_be("text", value)
     if value.kind == "bool":
         raise ValueError(
             f"must be text, but YAML reads {value.text} as true or false: put it in quotes"
@@ -128,7 +128,7 @@ def choice(*words: str) -> Reader:
                     f'must be {listed}, not {value.text}: write "off" in quotes, because tools'
                     " that write YAML turn a bare off into false"
                 )
-            raise _wanted(listed, value)
+            raise must_be(listed, value)
         return value.text
 
     return read
@@ -145,7 +145,7 @@ def boolean(value: Tree) -> bool:
     if looks_boolean(value) and value.kind == "str":
         raise ValueError(f"must be true or false: remove the quotes around {value.text}")
     if not isinstance(value, Scalar) or value.kind != "bool":
-        raise _wanted("true or false", value)
+        raise must_be("true or false", value)
     return value.text.lower() in _TRUE
 
 
@@ -156,7 +156,7 @@ def whole_number(low: int, high: int) -> Reader:
     @accepts({"type": "integer", "minimum": low, "maximum": high})
     def read(value: Tree) -> int:
         if not isinstance(value, Scalar):
-            raise _wanted(wanted, value)
+            raise must_be(wanted, value)
         if value.kind == "int" and not _DECIMAL.fullmatch(value.text):
             raise ValueError(
                 f"must be {wanted} in plain decimal digits: YAML reads {value.text} differently"
@@ -164,7 +164,7 @@ def whole_number(low: int, high: int) -> Reader:
         if value.kind == "str" and _DECIMAL.fullmatch(value.text):
             raise ValueError(f"must be {wanted}: remove the quotes around {value.text}")
         if value.kind != "int" or not low <= int(value.text) <= high:
-            raise _wanted(wanted, value)
+            raise must_be(wanted, value)
         return int(value.text)
 
     return read
@@ -219,7 +219,7 @@ def _seconds(value: Tree) -> float:
     wanted = "a duration such as 500ms, 5s, 2m, 1h or 1d (a bare number is seconds)"
     match = _DURATION.fullmatch(value.text) if isinstance(value, Scalar) else None
     if match is None:
-        raise _wanted(wanted, value)
+        raise must_be(wanted, value)
     # Rounded, because 0.001 is not exact in binary and 300ms must equal 0.3s.
     return round(float(match[1]) * _UNIT_SECONDS[match[2] or "s"], 9)
 
@@ -237,7 +237,7 @@ def percentage(value: Tree) -> int:
     """Read a percentage from 0% to 100%, and return it as an integer from 0 to 100."""
     percent = _PERCENT.fullmatch(value.text) if isinstance(value, Scalar) else None
     if percent is None or int(percent[1]) > 100:
-        raise _wanted("a percentage (0% to 100%)", value)
+        raise must_be("a percentage (0% to 100%)", value)
     return int(percent[1])
 
 
@@ -254,7 +254,7 @@ def min_healthy(value: Tree) -> MinHealthy:
             raise ValueError(
                 f"must be a number of addresses: remove the quotes around {value.text}"
             )
-    raise _wanted("a number of addresses (0 to 1000) or a percentage (0% to 100%)", value)
+    raise must_be("a number of addresses (0 to 1000) or a percentage (0% to 100%)", value)
 
 
 def address(value: Tree) -> str:
@@ -288,7 +288,7 @@ def any_address(written: str) -> ipaddress.IPv4Address | ipaddress.IPv6Address:
 
 def _scalar(wanted: str, value: Tree) -> str:
     if not isinstance(value, Scalar):
-        raise _wanted(wanted, value)
+        raise must_be(wanted, value)
     return value.text
 
 
@@ -316,16 +316,6 @@ def network(value: Tree) -> str:
     except ValueError:
         raise ValueError(f"{shown(written)} is not a network such as 192.0.2.0/24") from None
     raise ValueError(f"{written} has host bits set: write {meant}")
-
-
-@accepts(number_or_text(1, 99, re.compile(f"{ANY}|{MAJORITY}|{ALL}|[1-9][0-9]?")))
-def quorum(value: Tree) -> Quorum:
-    """Read the votes needed to mark an address down: any, majority, all, or a number."""
-    if isinstance(value, Scalar) and value.text in (ANY, MAJORITY, ALL):
-        return value.text
-    if isinstance(value, Scalar) and re.fullmatch("[1-9][0-9]?", value.text):
-        return int(value.text)
-    raise _wanted("`any`, `majority`, `all` or a number of votes from 1 to 99", value)
 
 
 @accepts(_STRING)

@@ -2,12 +2,11 @@
 
 Updating an immutable dict of 100,000 names means copying all of it. `Shards` spreads its names over
 many small dicts by hash. An updated version copies the affected dicts and shares the rest, which
-also makes two versions cheap to compare. `OrderedShards` does the same for keys whose order matters
-and that are rarely added or removed.
+also makes two versions cheap to compare.
 """
 
-from collections.abc import Collection, Iterable, Iterator, Mapping
-from itertools import chain, compress, islice, starmap
+from collections.abc import Collection, Iterator, Mapping
+from itertools import chain, compress
 from operator import is_, is_not
 from typing import Any, TypeVar, cast
 
@@ -80,77 +79,12 @@ class Shards(Mapping[Name, Value]):
         return updated if count <= _MAX_NAMES_PER_SHARD * len(parts) else Shards.of(updated)
 
 
-class OrderedShards(Mapping[Key, Value]):
-    """An immutable mapping that keeps its key order; `parts` holds consecutive slices of it.
-
-    `places` maps each key to the index of its shard. Changing a value copies one shard; adding or
-    removing a key rebuilds all shards.
-    """
-
-    __slots__ = ("parts", "places")
-
-    def __init__(self, parts: tuple[dict[Key, Value], ...], places: Mapping[Key, int]) -> None:
-        self.parts = parts
-        self.places = places
-
-    @classmethod
-    def of(cls, values: Mapping[Key, Value]) -> "OrderedShards[Key, Value]":
-        """Return a mapping with these values."""
-        items = iter(values.items())
-        parts = tuple(iter(lambda: dict(islice(items, _NAMES_PER_SHARD)), {}))
-        return cls(parts, {key: number for number, part in enumerate(parts) for key in part})
-
-    def __len__(self) -> int:
-        return len(self.places)
-
-    def __iter__(self) -> Iterator[Key]:
-        return iter(self.places)
-
-    def __contains__(self, key: object) -> bool:
-        return key in self.places
-
-    def __getitem__(self, key: Key) -> Value:
-        return self.parts[self.places[key]][key]
-
-    def replaced(self, values: Mapping[Key, Value]) -> "OrderedShards[Key, Value]":
-        """Return a mapping equal to `values` that shares its unchanged shards with this one."""
-        if list(values) != list(self):
-            return OrderedShards.of(values)
-        return self.changed({key: new for key, new in values.items() if new is not self[key]})
-
-    def changed(
-        self, put: Mapping[Key, Value], drop: Collection[Key] = ()
-    ) -> "OrderedShards[Key, Value]":
-        """Return this mapping with the values of `put`, and without the keys of `drop`."""
-        gone = {key for key in drop if key in self.places and key not in put}
-        if gone or not put.keys() <= self.places.keys():
-            values = {key: part[key] for part in self.parts for key in part if key not in gone}
-            return OrderedShards.of({**values, **put})
-        copied: dict[int, dict[Key, Value]] = {}
-        for key, value in put.items():
-            number = self.places[key]
-            if number not in copied:
-                copied[number] = self.parts[number].copy()
-            copied[number][key] = value
-        parts = tuple(copied.get(number, part) for number, part in enumerate(self.parts))
-        # Return `self` if nothing changed: callers detect changes by identity.
-        return OrderedShards(parts, self.places) if copied else self
-
-
 def differing(old: Mapping[Key, Value], new: Mapping[Key, Value]) -> list[Key]:
     """Return the keys that were added or removed, or whose values are not identical."""
-    return list(each_differing(old, new))
-
-
-def each_differing(old: Mapping[Key, Value], new: Mapping[Key, Value]) -> Iterable[Key]:
-    """Like `differing`, but lazy, for callers that may stop at the first difference."""
     if old is new:
-        return ()
-    # `type() is` is ten times faster than `isinstance`, which is slow for subclasses of an ABC.
-    if (type(old) is Shards and type(new) is Shards and old.mask == new.mask) or (
-        type(old) is OrderedShards and type(new) is OrderedShards and old.places is new.places
-    ):
-        return chain.from_iterable(starmap(_differing, _changed_shards(old, new)))
+        return []
+    if isinstance(old, Shards) and isinstance(new, Shards) and old.mask == new.mask:
+        return [key for parts in _changed_shards(old, new) for key in _differing(*parts)]
     return _differing(old, new)
 
 
@@ -167,9 +101,6 @@ def only_in_one(old: Mapping[Key, Value], new: Mapping[Key, Value]) -> list[Key]
         # Skip shards with identical keys, which is common when many zones change only in content.
         parts = (each for each in _changed_shards(old, new) if not _have_same_keys(*each))
         return list(chain.from_iterable(one.keys() ^ other.keys() for one, other in parts))
-    if isinstance(old, OrderedShards) and isinstance(new, OrderedShards):
-        same = old.places is new.places
-        return [] if same else [cast("Key", key) for key in old.places.keys() ^ new.places.keys()]
     return list(old.keys() ^ new.keys())
 
 

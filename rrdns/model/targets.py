@@ -389,11 +389,3 @@ class Override:
     since: float
     until: float | None = None
     reason: str = ""
-
-
-# How many down votes of cluster members remove an address from DNS: any, majority, all, or a
-# number.
-Quorum = str | int
-ANY: Final = "any"
-MAJORITY: Final = "majority"
-ALL: Final = "all"

@@ -8,7 +8,6 @@ replies are unread, the connection stops reading and answering until the client 
 import asyncio
 import contextlib
 import ipaddress
-import logging
 import socket
 import struct
 import time
@@ -22,8 +21,6 @@ from rrdns.server.loops import Executor
 from rrdns.server.misses import Later, Misses
 from rrdns.server.tcp_fairness import MISSES_AT_ONCE, Turns
 from rrdns.server.tcp_transfers import Transfers
-
-_log = logging.getLogger("rrdns.server")
 
 # The receive buffer is small, so that a pipelining client gets about 100 queries answered before
 # other clients are served.

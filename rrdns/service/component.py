@@ -1,8 +1,8 @@
 """The interface between a running server and its components, in the core and in features."""
 
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Iterable, Mapping
 from contextlib import AsyncExitStack
-from typing import TYPE_CHECKING, Protocol
+from typing import Protocol
 
 from rrdns.health.state import TargetState
 from rrdns.model.assessment import Assessments
@@ -10,17 +10,13 @@ from rrdns.model.settings import Config
 from rrdns.model.targets import TargetKey
 from rrdns.web.feature_status import FeatureStatus
 
-if TYPE_CHECKING:
-    from rrdns.web.routes import Handler
-    from rrdns.web.view import View
-
 
 class Component(Protocol):
     """One component of a running server. Only the component itself changes its state.
 
-    A subclass defines only the methods that it needs. All methods except `routes` are called on the
-    main event loop and must not block it. `observe`, `decide` and `routes` are called only for
-    features; `status` is also called for `PendingRestart`.
+    A subclass defines only the methods that it needs. All methods except `decide` are called on the
+    main event loop and must not block it. `observe` and `decide` are called only for features;
+    `status` is also called for `PendingRestart`.
     """
 
     async def start(self, stack: AsyncExitStack) -> None:  # noqa: ARG002 - for subclasses
@@ -55,17 +51,3 @@ class Component(Protocol):
     def decide(self, assessments: Assessments) -> Assessments:
         """Return the assessments that count, given this server's own. Called in any thread."""
         return assessments
-
-    def routes(
-        self,
-        view: Callable[[], "View"],  # noqa: ARG002 - for subclasses
-        *,
-        control: bool,  # noqa: ARG002 - for subclasses
-    ) -> Mapping[tuple[str, str], "Handler"]:
-        """Return HTTP handlers by method and path; called for each request.
-
-        If `control` is true, the handlers serve the control socket and run on the main event loop.
-        Otherwise they serve the read-only HTTP port and run in the HTTP thread, where `view` is
-        safe to call.
-        """
-        return {}

@@ -144,7 +144,7 @@ class Service:
             publisher, partial(state_directory.file, HistoryFile), lambda: checks.states
         )
         self.answers = Answers(publisher, on_progress=partial(self._notify_systemd, "WATCHDOG=1"))
-        self.pages = Pages(publisher, self, features)
+        self.pages = Pages(publisher, self)
         self.recent_leads = RecentFirstAddresses(self.answers.traffic)
         self.digest = SharedDigest()
         publisher.set_inputs(settle=zone_serials.settled, number=zone_serials.numbered)
@@ -181,7 +181,7 @@ class Service:
             zone_serials,
             overrides,
             features.early,
-            ControlSocket(publisher, self, features),
+            ControlSocket(publisher, self),
             self.checking,
             self.domain_lists.first,
             self.answers,

@@ -9,7 +9,6 @@ import logging
 import socket
 from collections.abc import Awaitable, Callable, Collection, Coroutine, Iterator
 from contextlib import AsyncExitStack
-from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, TypeVar
 
@@ -23,7 +22,6 @@ from rrdns.process.descriptors import Reserve
 from rrdns.process.loop_thread import EventLoopThread
 from rrdns.process.threads import run_in_thread
 from rrdns.service.component import Component
-from rrdns.service.features import RunningFeatures
 from rrdns.service.publisher import Publisher
 from rrdns.web.sockets import bind_tcp, bind_unix, tcp_endpoint
 
@@ -31,7 +29,6 @@ if TYPE_CHECKING:
     from rrdns.web.app import Backend
     from rrdns.web.connections import Connections
     from rrdns.web.control_api import Control
-    from rrdns.web.routes import Route
 
 _log = logging.getLogger("rrdns")
 T = TypeVar("T")
@@ -146,18 +143,10 @@ def _load() -> None:
         importlib.import_module(f"rrdns.{module}")
 
 
-def _feature_routes(
-    features: RunningFeatures, backend: "Backend", *, control: bool
-) -> Iterator["Route"]:
-    for component in features.components:
-        yield from component.routes(backend.view, control=control).items()
-
-
 class Pages(Component):
     """Serves the read-only pages on `server.http`."""
 
-    def __init__(self, publisher: Publisher, backend: "Backend", features: RunningFeatures) -> None:
-        self._features = features
+    def __init__(self, publisher: Publisher, backend: "Backend") -> None:
         self._publisher = publisher
         self._backend = backend
         # HTTP has its own event loop, so that it can report a hung main loop.
@@ -196,9 +185,7 @@ class Pages(Component):
         from rrdns.web.connections import Bounds, serve
         from rrdns.web.host_header import known_hosts
 
-        backend = PageBackend(self._backend, self._main)
-        app = make_app(backend)
-        app.more = partial(_feature_routes, self._features, backend, control=False)
+        app = make_app(PageBackend(self._backend, self._main))
         return await serve(sock, known_hosts(self._names, app), Bounds())
 
     def _names(self) -> Collection[str]:
@@ -216,9 +203,9 @@ def _names_of(config: Config) -> Iterator[str]:
     Whole zones are skipped: customers control their NS records, which are not to be trusted here.
     """
     yield from config.server.http_hosts
-    found = [zone.contents for zone in own_zones(config.zones).values() if zone.whole is None]
-    found += [profile.contents for profile in config.profiles.values()]
-    for contents in found:
+    zones = [zone.contents for zone in own_zones(config.zones).values() if zone.whole is None]
+    zones += [profile.contents for profile in config.profiles.values()]
+    for contents in zones:
         apex = contents.rrsets.get(b"", {})
         if NS in apex:
             yield from map(to_text, apex[NS].rdatas)
@@ -227,8 +214,7 @@ def _names_of(config: Config) -> Iterator[str]:
 class ControlSocket(Component):
     """Serves the pages and all commands on the Unix socket `server.control`."""
 
-    def __init__(self, publisher: Publisher, backend: "Control", features: RunningFeatures) -> None:
-        self._features = features
+    def __init__(self, publisher: Publisher, backend: "Control") -> None:
         self._publisher = publisher
         self._backend = backend
 
@@ -248,5 +234,4 @@ class ControlSocket(Component):
 
         app = make_app(self._backend, control=True)
         add_control_routes(app, self._backend)
-        app.more = partial(_feature_routes, self._features, self._backend, control=True)
         return await serve(sock, app)

@@ -2,7 +2,6 @@
 
 import re
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable
-from itertools import chain
 from urllib.parse import parse_qs, unquote
 
 from rrdns.web.replies import Reply, error_reply, with_headers
@@ -60,22 +59,15 @@ class Request:
 
 
 Handler = Callable[[Request], Awaitable[Reply]]
-Route = tuple[tuple[str, str], Handler]
 
 
 class Routes(dict[tuple[str, str], Handler]):
-    """Maps HTTP methods and paths to handlers; `{name}` in a path matches any one segment.
-
-    `more` returns the routes of optional features. It is called for each request, because a reload
-    can add a feature.
-    """
-
-    more: Callable[[], Iterable[Route]] = tuple
+    """Maps HTTP methods and paths to handlers; `{name}` in a path matches any one segment."""
 
     async def __call__(self, request: Request) -> Reply:
         """Call the handler for a request, and return its reply. GET handlers also serve HEAD."""
         allowed = set()
-        for (method, path), handler in chain(self.items(), self.more()):
+        for (method, path), handler in self.items():
             if (parts := _parts(path.split("/"), request.segments)) is None:
                 continue
             allowed |= {"GET", "HEAD"} if method == "GET" else {method}

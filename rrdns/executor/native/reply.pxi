@@ -105,7 +105,7 @@ cdef inline uint32_t first_tally(const executor_t *state, uint32_t rrtype) noexc
 cdef inline uint32_t limit_of(
     const table_t *table, const asked_t *asked, uint32_t client_octets, uint32_t slot,
 ) noexcept nogil:
-    """Return the maximum reply size for this client, like `rrdns.dns.query.limit_octets`."""
+    """Return the maximum reply size for this client, like `rrdns.dns.query.limit_bytes`."""
     cdef uint32_t limit
     if slot >= FIRST_TCP_SLOT:
         return TCP_LIMIT

@@ -6,7 +6,7 @@ control TLS, deadlines and how quickly a broken connection is detected.
 
 import asyncio
 import contextlib
-from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping, Sequence
+from collections.abc import AsyncIterator, Awaitable, Callable, Mapping, Sequence
 from functools import partial
 from pathlib import Path
 from typing import Any, NamedTuple
@@ -295,8 +295,3 @@ async def _token(settings: EtcdSettings, channel: grpc.aio.Channel) -> str | Non
 
 def _content(file: str | None) -> bytes | None:
     return None if file is None else Path(file).read_bytes()
-
-
-def joined(prefix: str, parts: Iterable[str]) -> str:
-    """Return a key below a prefix."""
-    return "/".join((prefix, *parts))

@@ -7,7 +7,8 @@ import json
 from dataclasses import dataclass
 from typing import Final, NamedTuple
 
-from rrdns.model.targets import ALL, ANY, MAJORITY, Check, Quorum, TargetKey, Verdict
+from rrdns.features.cluster.model import ALL, ANY, MAJORITY, Quorum
+from rrdns.model.targets import Check, TargetKey, Verdict
 
 FORMAT: Final = "1"
 _MAX_BYTES = 4096

@@ -1,8 +1,14 @@
 """The settings of a cluster."""
 
 from dataclasses import dataclass
+from typing import Final
 
-from rrdns.model.targets import MAJORITY, Quorum
+# How many down votes of cluster members remove an address from DNS: any, majority, all, or a
+# number.
+Quorum = str | int
+ANY: Final = "any"
+MAJORITY: Final = "majority"
+ALL: Final = "all"
 
 
 @dataclass(frozen=True, slots=True)

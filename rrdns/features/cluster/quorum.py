@@ -6,8 +6,9 @@ These are pure functions; `membership.py` exchanges the votes.
 from collections.abc import Collection, Iterable, Mapping
 from typing import Final
 
+from rrdns.features.cluster.model import ALL, ANY, Quorum
 from rrdns.model.assessment import Assessment, Assessments
-from rrdns.model.targets import ALL, ANY, Quorum, TargetKey, Verdict
+from rrdns.model.targets import TargetKey, Verdict
 
 Votes = Mapping[TargetKey, Verdict]
 

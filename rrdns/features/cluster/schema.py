@@ -4,10 +4,16 @@ import re
 from typing import Annotated
 
 from rrdns.config import scalars
-from rrdns.config.document import Tree
+from rrdns.config.document import Scalar, Tree
 from rrdns.config.fields import FilePath, Word, listed, some
-from rrdns.config.schema_reader import BeforeValidator, Model, PlainValidator, WrapValidator
-from rrdns.features.cluster.model import ClusterSettings, EtcdSettings
+from rrdns.config.schema_reader import (
+    BeforeValidator,
+    Model,
+    PlainValidator,
+    WrapValidator,
+    accepts,
+)
+from rrdns.features.cluster.model import ALL, ANY, MAJORITY, ClusterSettings, EtcdSettings, Quorum
 
 _CLUSTER = ClusterSettings(EtcdSettings(()))
 _KEY_PREFIX = re.compile(r"(?:/[A-Za-z0-9._-]+)+")
@@ -35,6 +41,16 @@ def etcd_url(value: Tree) -> str:
     return url_text.rstrip("/")
 
 
+@accepts(scalars.number_or_text(1, 99, re.compile(f"{ANY}|{MAJORITY}|{ALL}|[1-9][0-9]?")))
+def _quorum(value: Tree) -> Quorum:
+    """Read the votes needed to mark an address down: any, majority, all, or a number."""
+    if isinstance(value, Scalar) and value.text in (ANY, MAJORITY, ALL):
+        return value.text
+    if isinstance(value, Scalar) and re.fullmatch("[1-9][0-9]?", value.text):
+        return int(value.text)
+    raise scalars.must_be("`any`, `majority`, `all` or a number of votes from 1 to 99", value)
+
+
 class EtcdModel(Model):
     """`cluster.etcd`: where etcd is, and how this server identifies itself."""
 
@@ -56,5 +72,5 @@ class ClusterModel(Model):
     etcd: EtcdModel
     prefix: Annotated[str, PlainValidator(key_prefix)] = _CLUSTER.prefix
     name: Word | None = None
-    quorum: Annotated[int | str, PlainValidator(scalars.quorum)] = _CLUSTER.quorum
+    quorum: Annotated[int | str, PlainValidator(_quorum)] = _CLUSTER.quorum
     lease: Annotated[int, PlainValidator(scalars.whole_seconds(5, 600))] = _CLUSTER.lease_seconds

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 
 from rrdns import __version__
 from rrdns.features.cluster import web
-from rrdns.features.cluster.model import ClusterSettings
+from rrdns.features.cluster.model import ClusterSettings, Quorum
 from rrdns.features.cluster.override_records import Record, implied, record, refreshed
 from rrdns.features.cluster.quorum import pooled
 from rrdns.features.cluster.state import Cluster, utc
@@ -22,7 +22,7 @@ from rrdns.health.isolation import RecoveryStage, RecoveryState, recovery_state
 from rrdns.health.state import TargetState
 from rrdns.model.assessment import Assessments
 from rrdns.model.settings import Config
-from rrdns.model.targets import Quorum, TargetKey, Verdict
+from rrdns.model.targets import TargetKey, Verdict
 from rrdns.selection.overrides import Change, Place
 from rrdns.service.checks import NodeChecks
 from rrdns.service.component import Component
@@ -282,16 +282,16 @@ class ClusterMember(Component):
         if self._membership is None:
             return ()
         late = await self._membership.late(_SHARE_SECONDS)
-        found = [
+        lines = [
             f"{name} has not applied the override yet: that server is stalled, or cannot reach etcd"
             for name in late
         ]
         for name, at in self._left(0.0).items():
-            found.append(
+            lines.append(
                 f"{name} left the cluster at {utc(at)}: if that server is still running, it will"
                 " apply the override when it reconnects to etcd"
             )
-        return tuple(found)
+        return tuple(lines)
 
     def _left(self, after_seconds: float) -> dict[str, float]:
         if (membership := self._membership) is None:

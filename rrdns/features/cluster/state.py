@@ -5,7 +5,8 @@ from collections.abc import Iterator, Mapping
 from types import MappingProxyType
 from typing import NamedTuple
 
-from rrdns.model.targets import Quorum, Target, TargetKey, Verdict
+from rrdns.features.cluster.model import Quorum
+from rrdns.model.targets import Target, TargetKey, Verdict
 
 
 class Cluster(NamedTuple):

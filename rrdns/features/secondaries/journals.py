@@ -1,13 +1,12 @@
 """The change journals of hosted zones, used to answer IXFR queries (RFC 1995)."""
 
 from collections.abc import Mapping
-from itertools import islice
 
 from rrdns.features.secondaries.differences import difference, followed
 from rrdns.features.secondaries.model import NO_CHANGES, Change, Journal
 from rrdns.model.names import Name
 from rrdns.model.packed_zones import contents_of, differing_sets
-from rrdns.model.shards import each_differing
+from rrdns.model.shards import differing
 from rrdns.model.zone_map import packed_zones
 from rrdns.model.zones import Zone
 
@@ -25,8 +24,7 @@ def noted(journals: Journals, old: Mapping[Name, Zone], new: Mapping[Name, Zone]
     The result is ordered by last change, and the oldest journals are dropped to fit the limits.
     """
     before, now = packed_zones(old), packed_zones(new)
-    others = (apex for apex in each_differing(before, now) if apex in before and apex in now)
-    changed = list(islice(others, MAX_ZONES + 1))
+    changed = [apex for apex in differing(before, now) if apex in before and apex in now]
     if len(changed) > MAX_ZONES:
         return journals
     updated = dict(journals)

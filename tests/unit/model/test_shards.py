@@ -4,7 +4,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from rrdns.model.shards import OrderedShards, Shards, differing, only_in_one
+from rrdns.model.shards import Shards, differing, only_in_one
 
 NAMES = st.binary(min_size=1, max_size=2)
 
@@ -19,18 +19,16 @@ def test_names_are_found_and_others_are_not() -> None:
     assert Shards.of({}) == {}
 
 
-@pytest.mark.parametrize("kind", [Shards, OrderedShards])
 @given(
     first=st.dictionaries(NAMES, st.integers(), max_size=200),
     changes=st.lists(st.dictionaries(NAMES, st.none() | st.integers(), max_size=20), max_size=5),
 )
 @pytest.mark.untraced
 def test_changes_behave_as_in_a_dict(
-    kind: type[Shards[int]] | type[OrderedShards[bytes, int]],
     first: dict[bytes, int],
     changes: list[Mapping[bytes, int | None]],
 ) -> None:
-    shards, expected = kind.of(first), dict(first)
+    shards, expected = Shards.of(first), dict(first)
     for change in changes:
         before, shown = shards, dict(expected)
         put = {name: value for name, value in change.items() if value is not None}
@@ -66,32 +64,6 @@ def test_differences_are_found_by_shard() -> None:
     assert sorted(differing(first, Shards.of({b"7": 7}))) == sorted(set(first) - {b"7"})
 
 
-def test_keys_keep_their_order() -> None:
-    numbers = list(range(1000, 0, -1))
-    first = OrderedShards.of(dict.fromkeys(numbers, "old"))
-    second = first.changed({7: "new"})
-    assert list(second) == numbers
-    assert list(second.changed({0: "new"}, [1000, 2000])) == [*numbers[1:], 0]
-
-
-def test_another_value_copies_one_part() -> None:
-    first = OrderedShards.of({number: str(number) for number in range(1000)})
-    second = first.changed({7: "new", 8: "new"})
-    assert sum(one is not other for one, other in zip(first.parts, second.parts, strict=True)) == 1
-    assert differing(first, second) == [7, 8]
-    assert differing(first, first.changed({1000: "new"})) == [1000]
-    assert first.changed({}, [1000]) is first
-
-
-def test_equal_parts_are_shared_with_other_values() -> None:
-    first = OrderedShards.of({number: str(number) for number in range(1000)})
-    assert first.replaced(dict(first)) is first
-    second = first.replaced({**first, 7: "new"})
-    assert second.places is first.places
-    assert second[7] == "new"
-    assert first.replaced({7: "new"}) == {7: "new"}
-
-
 def test_keys_differ_if_their_objects_differ() -> None:
     one, equal, other = [1], [1], [2]
     old = {"a": one, "b": one, "c": one}
@@ -108,6 +80,3 @@ def test_names_in_one_mapping_only() -> None:
     assert only_in_one(first, first) == []
     assert sorted(only_in_one(first, second)) == [b"8", b"new"]
     assert sorted(only_in_one({1: 1, 2: 2}, {2: 0, 3: 0})) == [1, 3]
-    ordered = OrderedShards.of({1: 1, 2: 2})
-    assert only_in_one(ordered, ordered.changed({1: 0})) == []
-    assert sorted(only_in_one(ordered, ordered.changed({3: 0}, [1]))) == [1, 3]

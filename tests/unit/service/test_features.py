@@ -1,7 +1,5 @@
-"""Tests that a feature is loaded when first configured, and extends the HTTP endpoints."""
+"""Tests that a feature is loaded when first configured, and reaches the status."""
 
-import asyncio
-import json
 from types import SimpleNamespace
 
 from support.machines.ports import free_port
@@ -14,7 +12,6 @@ from rrdns.web.concerns import Concern, Level
 from rrdns.web.exposition import Exposition
 from rrdns.web.feature_status import FeatureMetric, FeatureStatus
 from rrdns.web.headline import others
-from rrdns.web.replies import json_reply
 from rrdns.web.status import status
 
 
@@ -31,12 +28,6 @@ class Example(Component):
             concerns=[Concern(Level.WARNING, "an example")],
             metrics=[FeatureMetric("rrdns_example", "gauge", "An example.", (), lambda: [((), 7)])],
         )
-
-    def routes(self, view, *, control):
-        async def handle(_):
-            return json_reply({"control": control, "ready": view().ready})
-
-        return {("GET", "/example"): handle}
 
 
 async def test_a_small_server_loads_no_feature(stage: Stage):
@@ -72,17 +63,9 @@ async def test_a_feature_of_a_reload_reaches_the_pages(stage: Stage, monkeypatch
     example = Example()
     monkeypatch.setattr(Feature, "module", lambda *_: SimpleNamespace(create=lambda _: example))
 
-    async def get_example():
-        reader, writer = await asyncio.open_unix_connection(stage.path.parent / "control.sock")
-        writer.write(b"GET /example HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n")
-        reply = await reader.read()
-        writer.close()
-        return json.loads(reply.partition(b"\r\n\r\n")[2])
-
     await stage.peers.add("127.0.4.1")
     stage.write("127.0.4.1")
     async with running_as_written(stage) as service:
-        assert "error" in await get_example()
         stage.path.write_text(stage.path.read_text() + "audit: {resolver: 127.0.0.1}\n")
         assert not (await service.reload()).refused
         assert example.is_running
@@ -90,7 +73,6 @@ async def test_a_feature_of_a_reload_reaches_the_pages(stage: Stage, monkeypatch
         assert document["example"] == 1
         assert list(others(document)) == example.status().concerns
         assert b"\nrrdns_example 7.0\n" in b"".join(Exposition().render(service.view(), "")[1])
-        assert await get_example() == {"control": True, "ready": True}
     assert not example.is_running
 
 

@@ -4,8 +4,7 @@ from support.worlds.reports import make_report, said
 
 from rrdns.config.validation import check
 from rrdns.features.cluster.config import cluster_settings
-from rrdns.features.cluster.model import ClusterSettings, EtcdSettings
-from rrdns.model.targets import MAJORITY
+from rrdns.features.cluster.model import MAJORITY, ClusterSettings, EtcdSettings
 
 
 def read(etcd: str, more: str = "") -> tuple[ClusterSettings | None, list[str]]:

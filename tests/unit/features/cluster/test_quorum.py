@@ -1,19 +1,10 @@
 import pytest
 from support.worlds.assessments import Assessed
 
+from rrdns.features.cluster.model import ALL, ANY, MAJORITY, Quorum
 from rrdns.features.cluster.quorum import decide, disagreement, pooled
 from rrdns.model.assessment import Assessment
-from rrdns.model.targets import (
-    ALL,
-    ANY,
-    MAJORITY,
-    Check,
-    ProbeResult,
-    Quorum,
-    Reason,
-    TargetKey,
-    Verdict,
-)
+from rrdns.model.targets import Check, ProbeResult, Reason, TargetKey, Verdict
 
 UP, DOWN, UNKNOWN = Verdict.UP, Verdict.DOWN, Verdict.UNKNOWN
 OK, REFUSED, LOCAL = (
