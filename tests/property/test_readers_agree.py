@@ -69,12 +69,9 @@ CANNOT_TELL = {
 }
 
 
-def results(kind):
-    others = st.sampled_from([*FAILURES[kind], *CANNOT_TELL[kind]])
-    return st.one_of(st.just(PASSES[kind]), st.just(PASSES[kind]), st.just(PASSES[kind]), others)
-
-
-behaviours = st.fixed_dictionaries({kind: results(kind) for kind in CheckKind})
+FAULTS = [(kind, each) for kind in CheckKind for each in (*FAILURES[kind], *CANNOT_TELL[kind])]
+# A behaviour gives the result of each check: all pass, except for up to two.
+behaviours = st.lists(st.sampled_from(FAULTS), max_size=2).map(lambda faults: PASSES | dict(faults))
 # Each stage is a behaviour of the node for some rounds of checks, with or without a drain.
 stages = st.lists(st.tuples(behaviours, st.integers(1, 4), st.booleans()), max_size=4)
 
@@ -97,7 +94,7 @@ def readers(state):
     return level, document["nodes"][0], why_not_back(choice, state, since=0.0)
 
 
-@settings(max_examples=150)
+@settings(max_examples=300)
 @given(stages, behaviours, st.integers(1, 4))
 def test_all_readers_agree(history, behaviour, rounds):
     state = new_state(TARGET.settings, 0.0)
