@@ -98,10 +98,10 @@ def _likeliest(candidates: Sequence[Candidate], dead: Collection[str]) -> list[C
       show it on the others too.
     - Those that fail in more ways than others, then those of `dead` nodes.
     """
-    reachable = [each for each in candidates if Failure.UNREACHABLE not in each.assessment.failures]
-    failures = [each.assessment.failures for each in reachable if each.assessment.failures]
-    harms = Counter(failure for own in failures for failure in own if failure.is_harmful)
-    rare = {harm for harm, count in harms.items() if 2 * count < len(failures)}
+    shown = [each.assessment.failures for each in undrained(candidates)]
+    reachable = [own for own in shown if own and Failure.UNREACHABLE not in own]
+    harms = Counter(failure for own in reachable for failure in own if failure.is_harmful)
+    rare = {harm for harm, count in harms.items() if 2 * count < len(reachable)}
 
     def doubt(one: Candidate) -> tuple[int, ...]:
         own = one.assessment.failures

@@ -188,6 +188,8 @@ def test_a_secondary_gets_one_of_the_addresses_that_take_turns():
         ("u d d", "", 1, "1", ("23", "")),
         ("u l l", "", 1, "1", ("23", "")),
         ("u u u", "", 3, "1", ("23", "")),
+        # How a drained node fails says nothing about whether the checks are wrong.
+        ("t t r", "", 1, "1", ("23", "")),
         ("u u d", "u u d", 1, "123", ("12", "")),
         ("u", "u u", 1, "1", ("1", "2")),
         ("", "u u", 1, "12", ("", "12")),
