@@ -10,6 +10,7 @@ from rrdns.cli.probe import CheckRun
 from rrdns.features.delegation.cli_deployment import node_result
 from rrdns.features.delegation.report import Code, Finding, PassedCheck
 from rrdns.features.peers.drain_rules import choices_of, doubts, why_not_back
+from rrdns.health.damping import STEADY
 from rrdns.health.state import new_state, overridden, step
 from rrdns.model.targets import (
     AgentSettings,
@@ -102,6 +103,8 @@ def test_all_readers_agree(history, behaviour, rounds):
         if is_drained != state.is_drained:
             state = overridden(state, Verdict.DOWN if is_drained else None, now, TARGET.settings)
         state = after_rounds(state, earlier, count, now)
+    # A flapping node draws a warning about its past, which the other readers do not judge.
+    state = replace(state, flaps=STEADY)
     level, entry, objection = readers(state)
     vote = state.assessment.vote
     doctor = [node_result("node1", TARGET, CheckRun(*each, [])) for each in behaviour.items()]
