@@ -21,6 +21,8 @@ from rrdns.web.replies import with_headers
 from rrdns.web.sockets import bind_tcp, tcp_endpoint
 from rrdns.web.view import View
 
+pytestmark = pytest.mark.slow
+
 GROUND = "getComputedStyle(document.body).backgroundColor"
 
 
