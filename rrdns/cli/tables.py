@@ -255,7 +255,8 @@ def _hosts(document: Document, limit: int | None) -> Iterable[RenderableType]:
         leads, addresses = _leads_of(host), host["addresses"]
         total = sum(leads.values())
         shown = ", ".join(
-            f"{address} ({_share((leads.get(address, 0), total))})" for address in addresses
+            f"{address} ({_share((leads.get(address, 0), total))})" if total else address
+            for address in addresses
         )
         # On a screen of limited height, show only the count of addresses, so each host takes one
         # line.

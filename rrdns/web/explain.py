@@ -8,6 +8,7 @@ from rrdns.dns.explain import AddressReason, explain
 from rrdns.model.rrtypes import type_number
 from rrdns.model.settings import Config
 from rrdns.model.targets import Check
+from rrdns.web.node_concerns import agent_drain
 from rrdns.web.status import node_entry
 from rrdns.web.view import TargetUse, View, exceptions, held_until
 from rrdns.web.words import (
@@ -53,7 +54,9 @@ def explanation(view: View, name: str | None, rrtype: str | None) -> dict[str, A
         use = uses[_place(reason)]
         entry = node_entry(view, use)
         shown |= {key: entry[key] for key in _NODE_KEYS}
-        why = f"{reason.why}; {_live(use, entry, view.unix_now)}"
+        why = _live(use, entry, view.unix_now)
+        if not why.startswith(f"{reason.why}:"):
+            why = f"{reason.why}; {why}"
         shown["held_out"] = None
         if use in held_out and not reason.answered:
             shown["held_out"] = {"until": held_until(view, use.target)}
@@ -88,7 +91,7 @@ def _live(use: TargetUse, node: dict[str, Any], unix_now: float) -> str:
     state, age = node["probed"]["state"], age_text(unix_now - node["probed"]["since"])
     if use.target.settings.check is Check.NONE and not node["checks"]:
         words.append("never checked")
-    else:
+    elif not agent_drain(node):
         words.append(pending_text(node) or f"{_VERDICTS[state]} for {age}")
     if last := node["last"]:
         words.append(f"{result_text(last)} ({age_text(unix_now - last['at'])} ago)")

@@ -25,7 +25,9 @@ def flow_text(entries: Sequence[Document]) -> str:
     working = [each for each in returned if _works(each)]
     if unfiltered := [each for each in returned if is_unfiltered(each)]:
         if all(map(is_unfiltered, working)):
-            return "Mail is accepted, but not filtered: no node rejects the test spam or virus"
+            return (
+                "Mail is accepted, but not filtered: no node in DNS rejects the test spam or virus"
+            )
         count = f"{_count(unfiltered)} of {_count(returned)} nodes in DNS"
         return f"Some mail is accepted, but not filtered: the test spam or virus passes {count}"
     if any(has_warning(each, "control_rejected") for each in returned):

@@ -8,6 +8,7 @@ from typing import Any, NamedTuple
 
 from rrdns.features.delegation.web import broken_flow
 from rrdns.model.abridged import abridged
+from rrdns.model.targets import Family
 from rrdns.web import node_concerns as filters
 from rrdns.web.concerns import Concern, Level
 from rrdns.web.flow import flow_text, is_alarming
@@ -157,5 +158,5 @@ def _unhealthy_hosts(hosts: Sequence[Document]) -> Iterator[Concern]:
 def _names(hosts: Sequence[Document]) -> str:
     families: dict[str, list[str]] = {}
     for host in hosts:
-        families.setdefault(host["host"].removesuffix("."), []).append(host["family"])
+        families.setdefault(host["host"].removesuffix("."), []).append(Family(host["family"]).text)
     return abridged([f"{name} ({', '.join(each)})" for name, each in families.items()], SHOWN)

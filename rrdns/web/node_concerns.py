@@ -137,10 +137,12 @@ def _grouped(concerns: Iterable[tuple[str, Concern]], rest: str) -> Iterator[Con
 def down(down: Sequence[Filter], is_all: bool, now: float) -> Iterator[Concern]:
     """Yield which nodes are down or drained, since when and why; the most recent first."""
     failed, drained = [], []
+    are_all_drained = is_all and all(is_drained(entry) for node in down for entry in node.entries)
     for node in sorted(down, key=lambda each: -_since(each)):
         if all(map(is_drained, node.entries)):
             text = f"was {_drain_text(node.entries[0])} ({age_text(now - _since(node))} ago)"
-            drained.append((node.name, Concern(Level.CRITICAL if is_all else Level.OK, text)))
+            level = Level.CRITICAL if are_all_drained else Level.OK
+            drained.append((node.name, Concern(level, text)))
             continue
         is_unfit = all(map(_is_kept_out, node.entries))
         state = "not in rotation" if is_unfit else f"down {since_text(_since(node), now)}"

@@ -23,7 +23,7 @@ from rrdns.web.host_cards import breakable, cards, node_state
 from rrdns.web.html_table import html_table
 from rrdns.web.node_concerns import is_well
 from rrdns.web.view import View
-from rrdns.web.words import checks_text, hold_text, result_text, votes_text
+from rrdns.web.words import age_text, checks_text, hold_text, result_text, votes_text
 
 Document = dict[str, Any]
 
@@ -83,8 +83,8 @@ def _facts(view: View, summary: Document) -> dict[str, str]:
         **members,
         "domains served": f"{summary['domains']:,}",
         "answer version": str(summary["generation"]),
-        "configuration loaded": f"{age(view.unix_now - summary['config']['loaded'])} ago",
-        "uptime": age(view.unix_now - view.started_at),
+        "configuration loaded": f"{age_text(view.unix_now - summary['config']['loaded'])} ago",
+        "uptime": age_text(view.unix_now - view.started_at),
         "version": f"{__version__}, {build}",
         "page updated": time.strftime("%H:%M:%S UTC", time.gmtime(view.unix_now)),
     }
@@ -211,7 +211,7 @@ def _node(entry: Document, history: History, now: float) -> Sequence[str]:
         f'{escape(entry["node"])} <span class="soft">{escape(entry["role"])}</span>',
         _endpoint(entry["address"], entry["port"]),
         f'{node_state(entry)} <span class="soft">{escape(rotation)}</span>',
-        age(now - entry["since"]),
+        age_text(now - entry["since"]),
         timeline_svg(history.timeline(place, now)),
         f"{_last(entry['last'], now)}{_checks(entry)}",
     )
@@ -230,22 +230,14 @@ def _checks(entry: Document) -> str:
 def _last(last: Document | None, now: float) -> str:
     if last is None:
         return '<span class="soft">not checked yet</span>'
+    age = age_text(now - last["at"])
     phases = " · ".join(
         f"{phase}\u00a0{1000 * took:.0f}\u00a0ms" for phase, took in last["seconds"].items()
     )
     return (
-        f'{escape(result_text(last))} <span class="soft">{age(now - last["at"])} ago</span>'
+        f'{escape(result_text(last))} <span class="soft">({age}\u00a0ago)</span>'
         f'<br><span class="phases">{escape(phases)}</span>'
     )
-
-
-def age(seconds: float) -> str:
-    """Return a duration as readable text, in its largest unit: ``3 h``."""
-    whole = max(0, round(seconds))
-    for unit, size in (("d", 86400), ("h", 3600), ("m", 60)):
-        if whole >= size:
-            return f"{whole // size} {unit}"
-    return f"{whole} s"
 
 
 def _clock(at: float) -> str:

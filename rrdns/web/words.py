@@ -1,7 +1,7 @@
 """Turns the codes and times of the status JSON into text for people."""
 
 import time
-from collections.abc import Iterable, Mapping
+from collections.abc import Mapping, Sequence
 from typing import Any
 
 _UNITS = (("d", 86400), ("h", 3600), ("m", 60))
@@ -31,7 +31,7 @@ _RESULTS = {
 _TIMEOUTS = ("timeout", "stalls")
 _CONNECT_FAILURES = {
     "timeout": "connection timed out",
-    "unreachable": "connection refused, or no route",
+    "unreachable": "unreachable: connection refused or no route",
 }
 # What precedes a warning's text. The text of any other warning is a sentence already.
 _WARNINGS = {
@@ -165,14 +165,14 @@ def checks_text(node: Mapping[str, Any]) -> str:
     """
     words = [pending_text(node), *(f"warning: {text}" for text in warnings_of(node).values())]
     if node.get("tested") and node["checks"].keys() - {"fast"}:
-        steps = [step for step in node["tested"] if step not in ("tcp", "banner")]
-        words.append(tested_text(steps or node["tested"]))
+        words.append(tested_text(node["tested"]))
     return "; ".join(filter(None, words))
 
 
-def tested_text(steps: Iterable[str]) -> str:
+def tested_text(steps: Sequence[str]) -> str:
     """List the entries of a node's `tested`: ``passed EHLO, MAIL FROM, control, GTUBE``."""
-    return f"passed {', '.join(STEPS.get(step, step) for step in steps)}"
+    shown = [step for step in steps if step not in ("tcp", "banner")] or steps
+    return f"passed {', '.join(STEPS.get(step, step) for step in shown)}"
 
 
 def votes_text(votes: Mapping[str, str], members: int = 0) -> str:

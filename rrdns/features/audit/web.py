@@ -6,7 +6,8 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from rrdns.web.feature_status import FeatureMetric
 from rrdns.web.html_table import html_table, state_html
-from rrdns.web.status_page import CSS, age, digest
+from rrdns.web.status_page import CSS, digest
+from rrdns.web.words import age_text
 
 if TYPE_CHECKING:
     from rrdns.features.audit.report import Report
@@ -77,7 +78,7 @@ def _state(audit: Audit, now: float) -> str:
         return f"The first audit is not complete yet.{in_progress}"
     report = audit.report
     return (
-        f"{report.domains:,} domains were checked {age(now - report.completed_at)} ago;"
+        f"{report.domains:,} domains were checked {age_text(now - report.completed_at)} ago;"
         f" {report.domains_with_findings:,} of them have findings.{in_progress}"
     )
 

@@ -155,7 +155,7 @@ def test_a_host_in_trouble_and_one_without_answers() -> None:
     ]
     text = _text(nodes=[], hosts=hosts)
     assert "degraded, failing open" in text
-    assert "192.0.2.11 (-)" in text
+    assert "192.0.2.11, 192.0.2.21" in text
     assert "nothing (NODATA)" in text
 
 

@@ -37,7 +37,7 @@ def test_each_address_of_a_host_shows_its_probes_and_its_override() -> None:
     lines = [line for line in found["text"] if "server" in line]
     assert lines[0].endswith(
         "; set 5m ago, for another 2h; passing its checks for 1m; ok: 250 mx ready (2s ago);"
-        " passed the TCP connection, the greeting, EHLO"
+        " passed EHLO"
     )
     assert lines[1].endswith("; failing its checks for 1m; sent no greeting in time (2s ago)")
 

@@ -51,7 +51,7 @@ def drained(number, **changes):
         ([node(1, "down", "busy"), node(1, "unknown", "local", address="2001:db8::1")],
          "Cannot tell whether mail flows: no address in the answers has passed a check"),
         ([unfiltered(1)],
-         "Mail is accepted, but not filtered: no node rejects the test spam or virus"),
+         "Mail is accepted, but not filtered: no node in DNS rejects the test spam or virus"),
         ([unfiltered(1, failed=["fast", "transaction"])],
          "Mail does not flow: the only node is down"),
         ([unfiltered(1), node(2, tested=GTUBE)],

@@ -380,8 +380,8 @@ def test_hosts_without_healthy_addresses() -> None:
     ]
     found = headline({"nodes": [node(1)], "hosts": hosts, **WELL}, NOW)
     assert [each.text for each in found.concerns] == [
-        "mx1.example.com (ipv4, ipv6): failing open, because too few addresses are healthy",
-        "mx2.example.com (ipv4): no healthy address of its own, so senders go to the next MX",
+        "mx1.example.com (IPv4, IPv6): failing open, because too few addresses are healthy",
+        "mx2.example.com (IPv4): no healthy address of its own, so senders go to the next MX",
     ]
 
 

@@ -83,8 +83,8 @@ def test_it_shows_nodes_hosts_and_timings() -> None:
     text = read(cluster()).text
     assert "server2 primary 192.0.2.21:25 down not in rotation" in text
     assert "[2001:db8::21]:25 down in rotation" in text
-    assert "sent no greeting in time 2 s ago connect 4 ms · banner 10000 ms" in text
-    assert "ok: 250 mx ready 2 s ago connect 1 ms · ehlo 2 ms" in text
+    assert "sent no greeting in time (2s ago) connect 4 ms · banner 10000 ms" in text
+    assert "ok: 250 mx ready (2s ago) connect 1 ms · ehlo 2 ms" in text
     assert "not checked yet" in text
     assert "mx1.example.com 192.0.2.11 server1 left out: 192.0.2.21" in text
     assert "domains served 1" in text
@@ -134,9 +134,9 @@ def test_trouble_has_a_banner() -> None:
     assert "1 of 1 node up, but not verified by an SMTP check. all is well" in calm
     down = {"192.0.2.11": Assessed.DOWN}
     open_to_all = read(make_view(one, out=down, failopen=True)).text
-    assert "mx1.example.com (ipv4): failing open, because too few" in open_to_all
+    assert "mx1.example.com (IPv4): failing open, because too few" in open_to_all
     view = make_view(one, out=down)
-    assert "mx1.example.com (ipv4): no healthy address of its own" in read(view).text
+    assert "mx1.example.com (IPv4): no healthy address of its own" in read(view).text
     assert "<title>(act now) rrdns</title>" in render(view)
     held = Override(Verdict.DOWN, UNIX_NOW - 60, UNIX_NOW + 3600, "new disks")
     text = read(replace(make_view(one), overrides={("server1", None): held})).text

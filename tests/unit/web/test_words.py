@@ -43,7 +43,7 @@ def result(reason, phase=None, code=None, text=None, check="fast"):
     [
         (result("ok"), "ok"),
         (result("ok", None, 250, "mx ready"), "ok: 250 mx ready"),
-        (result("unreachable", "connect"), "connection refused, or no route"),
+        (result("unreachable", "connect"), "unreachable: connection refused or no route"),
         (result("unreachable", "ehlo"), "no reply to EHLO, and closed the connection"),
         (result("timeout", "connect"), "connection timed out"),
         (result("timeout", "banner"), "sent no greeting in time"),

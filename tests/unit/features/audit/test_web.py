@@ -26,7 +26,7 @@ def test_the_page_shows_the_report() -> None:
     assert "set audit.resolver" in _page(Audit())
     assert "not complete yet. In progress: 1,234 domains" in _page(Audit(wanted=True, done=1234))
     page = _page(Audit(True, REPORT))
-    assert "1,200 domains were checked 1 m ago; 1 of them have findings." in page
+    assert "1,200 domains were checked 1m ago; 1 of them have findings." in page
     assert "&lt;b&gt;Gone&lt;/b&gt;" in page
     assert '<span class="state down">gone</span>' in page
 
