@@ -8,6 +8,7 @@ from contextlib import contextmanager
 from dataclasses import replace
 from pathlib import Path
 
+import pytest
 from support.machines.browser import OPTIONS, browser
 from support.machines.programs import require_program
 from support.stages.web import FakeBackend
