@@ -238,7 +238,9 @@ def _address_problem(choice: Choice) -> _Problem:
     if Failure.CERTIFICATE in choice.assessment.failures:
         return _Problem(Subject(Kind.INVALID_CERTIFICATE, place), "not valid for an MX host")
     if choice.assessment.verdict is not Verdict.DOWN:
-        return _Problem(Subject(Kind.UNCHECKED, place), "no health check result")
+        is_pending = choice.assessment.is_pending
+        reason = "waiting to pass its checks" if is_pending else "no health check result"
+        return _Problem(Subject(Kind.UNCHECKED, place), reason)
     if choice.assessment.is_draining:
         return _Problem(Subject(Kind.DRAIN, place), target=key)
     return _Problem(Subject(Kind.OUTAGE, place), target=key)

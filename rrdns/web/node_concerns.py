@@ -26,6 +26,7 @@ SHOWN = 3
 # A node that has waited this long for its checks after a drain or a reload counts as failed. The
 # alerts wait as long.
 _PENDING_SECONDS = 20.0
+_PLURALS = {"is": "are", "was": "were", "has": "have", "rejects": "reject"}
 
 
 class Filter(NamedTuple):
@@ -118,17 +119,17 @@ def _is_kept_out(entry: Document) -> bool:
 def _grouped(concerns: Iterable[tuple[str, Concern]], rest: str) -> Iterator[Concern]:
     """Yield each concern once, after the names of its nodes, worst first.
 
-    A text starts with the verb for one node, or with a colon. Concerns beyond the first SHOWN are
-    replaced by `rest` and their nodes' names.
+    Concerns beyond the first SHOWN are replaced by `rest` and their nodes' names.
     """
     nodes: dict[Concern, dict[str, None]] = {}
     for name, concern in sorted(concerns, key=lambda each: -each[1].level):
         nodes.setdefault(concern, {})[name] = None
     for (level, text), names in islice(nodes.items(), SHOWN):
-        verb, _, after = text.partition(" ")
-        verb = verb if len(names) == 1 else {"is": "are", "was": "were"}.get(verb, verb)
-        subject = abridged([*names], SHOWN) + ("" if verb == ":" else " ")
-        yield Concern(level, f"{subject}{verb} {after}")
+        subject, (verb, _, after) = abridged([*names], SHOWN), text.partition(" ")
+        if verb not in _PLURALS:
+            yield Concern(level, f"{subject}: {text}")
+        else:
+            yield Concern(level, f"{subject} {_PLURALS[verb] if len(names) > 1 else verb} {after}")
     if hidden := [*nodes][SHOWN:]:
         names = {name: None for concern in hidden for name in nodes[concern]}
         yield Concern(hidden[0].level, f"{rest}: {abridged([*names], SHOWN)}")
@@ -214,7 +215,7 @@ def warnings(nodes: Iterable[Document]) -> Iterator[Concern]:
         # A drained node may be switched off, and its agent with it.
         for (_, code), text in () if is_drained(entry) else warnings_of(entry).items():
             level = Level.CRITICAL if code == "control_rejected" else Level.WARNING
-            concerns.append((name, Concern(level, f": {text}")))
+            concerns.append((name, Concern(level, text)))
     return _grouped(concerns, "more warnings (see the list of nodes)")
 
 

@@ -191,11 +191,10 @@ RULES: Final = (
         "RrdnsFailOpen", "page", "20s", "rrdns_host_failopen == 1",
         "{{ $labels.host }} ({{ $labels.family }}) is failing open",
         "Too few addresses are healthy, so rrdns returns addresses that fail their checks. If"
-        " another MX host is healthy, rrdns returns only a few failed addresses, so that senders"
-        " soon try that host. Drained addresses are returned only if nothing else is left. Healthy"
-        " IPv6 addresses do not prevent this for IPv4. Either the nodes are down or"
-        " {{ $labels.instance }} cannot reach"
-        " them: `rrdns status` shows the reason for each.",
+        " another MX host is healthy, rrdns returns the least harmful ones, so that senders soon"
+        " try that host. Healthy IPv6 addresses do not prevent this for IPv4. Either the nodes are"
+        " down or {{ $labels.instance }} cannot reach them: `rrdns status` shows the reason for"
+        " each.",
         "troubleshooting.md#most-or-all-nodes-are-down", unsure=_ALL_UNCHECKED, shared=True,
     ),
     Rule(

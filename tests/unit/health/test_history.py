@@ -69,6 +69,7 @@ def test_an_outage_is_one_event_although_two_hosts_have_the_address():
         (UP._replace(invalid_for=frozenset({"mx1.example.com"})), {},
          Kind.INVALID_CERTIFICATE, "not valid for an MX host"),
         (Assessed.UNKNOWN, {}, Kind.UNCHECKED, "no health check result"),
+        (Assessed.PENDING, {}, Kind.UNCHECKED, "waiting to pass its checks"),
     ],
 )  # fmt: skip
 def test_other_states_of_an_address(health, inputs, kind, reason):

@@ -263,6 +263,14 @@ def test_many_warnings_are_grouped_and_hide_no_critical_one():
     )
 
 
+def test_the_verb_agrees_with_the_number_of_nodes():
+    nodes = [checked(n, "transaction", PASSED, warning="never_refused") for n in (1, 2)]
+    for each in nodes:
+        each["warnings"][0]["text"] = "has never rejected test spam"
+    assert summary(nodes[0])[1] == ["filter1 has never rejected test spam"]
+    assert summary(*nodes)[1] == ["filter1, filter2 have never rejected test spam"]
+
+
 def test_a_pending_node_is_named_with_its_check_and_soon_is_a_problem():
     waiting = node(2, "unknown", pending=["agent"], in_rotation=False)
     text = "filter2 is out of DNS since 15:50 UTC (10m), waiting to pass the agent check"
