@@ -94,7 +94,8 @@ check: setup ## check lint, formatting, types and the package structure
 	$(BIN)/ruff check .
 	$(BIN)/ruff format --check .
 	$(BIN)/mypy
-	$(BIN)/pytest --quiet tests/tools/test_structure.py
+	@# `make test` includes the structure test, so `make check test` need not run it here.
+	$(if $(filter test test-all,$(MAKECMDGOALS)),,$(BIN)/pytest --quiet tests/tools/test_structure.py)
 	@if command -v shellcheck >/dev/null; then shellcheck .ci/run tools/install_test_programs deploy/install-manual deploy/debian/[apt]*; fi
 
 bench: setup ## benchmark rrdns against other servers; writes bench/results.md and a chart

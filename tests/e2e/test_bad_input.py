@@ -15,6 +15,8 @@ from support.wire.queries import RD, make_query, opt
 
 from bench.measure.cpu import resident_bytes
 
+pytestmark = pytest.mark.slow
+
 UDP_PACKETS, TCP_PACKETS, WARM_UP_PACKETS = 20_000, 4_000, 10_000
 GROWTH_BYTES = 6 * 1024 * 1024
 ADDRESSES = {"192.0.2.11", "192.0.2.21"}

@@ -19,6 +19,8 @@ from support.servers.secondary_files import KINDS
 from support.servers.serving import RRDNS, nodes_at, rrdns, start_node
 from support.waiting import wait_until
 
+pytestmark = pytest.mark.slow
+
 SECRET = "MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY="
 PRIMARY = "127.0.0.1"
 # BIND listens only on addresses that are assigned to an interface. PowerDNS transfers catalog

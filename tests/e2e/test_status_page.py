@@ -22,7 +22,7 @@ from rrdns.web.replies import with_headers
 from rrdns.web.sockets import bind_tcp, tcp_endpoint
 from rrdns.web.view import View
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.slow]
 
 GROUND = "getComputedStyle(document.body).backgroundColor"
 

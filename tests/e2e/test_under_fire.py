@@ -22,6 +22,8 @@ from support.waiting import wait_until
 from support.wire import attacking
 from support.wire.asking import Dig
 
+pytestmark = pytest.mark.slow
+
 NODES = {f"server{number}": f"127.0.38.{number}" for number in (1, 2, 3)}
 ALL = set(NODES.values())
 # Attacks run in pairs to save time, because each must last until a node is removed and restored.

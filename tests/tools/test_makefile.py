@@ -40,6 +40,7 @@ def test_ci_runs_the_quick_and_the_slow_tests_once(require_program: Callable[[st
     )
     assert re.findall(r"tools\.run_tests *(\S*)", commands) == ["", "--slow"]
     assert " COVERAGE=1 " in commands
+    assert "pytest" not in commands
 
 
 def test_help_lists_every_target(require_program: Callable[[str], str]) -> None:

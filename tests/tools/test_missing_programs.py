@@ -91,6 +91,7 @@ def test_a_missing_program_skips_and_other_failures_stay(tmp_path: Path) -> None
         assert outcome == {"failure" if "real_failure" in name else "skipped"}, name
 
 
+@pytest.mark.slow
 def test_a_missing_program_fails_under_ci(tmp_path: Path) -> None:
     for name, outcome in outcomes(tmp_path, ci="true").items():
         assert outcome in ({"failure"}, {"error"}, {"failure", "error"}), name

@@ -143,7 +143,7 @@ async def test_a_key_of_another_server_is_waited_for(
         _now: int,
         *,
         is_start: bool,
-        known: object,
+        existing: object,
     ) -> tuple[dict[bytes, object], dict[bytes, KeyFileError]]:
         starts.append(is_start)
         return {}, dict.fromkeys(holders, ForeignKeyError(other))
