@@ -84,10 +84,16 @@ class Supervisor:
     def assessments(self) -> dict[TargetKey, Assessment]:
         """Return each target's assessment, including unprocessed reports. Thread-safe."""
         assessments = self._assessments.copy()
-        for report in tuple(self._reports.waiting):
-            current = self._current(report.states)
-            assessments |= {key: state.assessment for key, state in current.items()}
+        assessments |= {key: state.assessment for key, state in self._unprocessed().items()}
         return assessments
+
+    def state_of(self, key: TargetKey) -> TargetState | None:
+        """Return the state that a target's entry in `assessments` comes from."""
+        return self._unprocessed().get(key) or self.states.get(key)
+
+    def _unprocessed(self) -> States:
+        reports = tuple(self._reports.waiting)
+        return {key: new for each in reports for key, new in self._current(each.states).items()}
 
     def troubles(self) -> Iterable[str]:
         """Return messages about problems that prevent health checks from producing results."""

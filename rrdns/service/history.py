@@ -1,7 +1,7 @@
 """Records the history after each publish, and saves it in the background."""
 
 import time
-from collections.abc import Callable, Mapping
+from collections.abc import Callable
 from contextlib import AsyncExitStack
 
 from rrdns.health.history import History
@@ -30,9 +30,9 @@ class RecordedHistory(Component):
         self,
         publisher: Publisher,
         open_file: Callable[[], HistoryFile | None],
-        states: Callable[[], Mapping[TargetKey, TargetState]],
+        state_of: Callable[[TargetKey], TargetState | None],
     ) -> None:
-        self.recorder = HistoryRecorder(lambda key: failure_text(states().get(key)))
+        self.recorder = HistoryRecorder(lambda key: failure_text(state_of(key)))
         self._publisher = publisher
         self._open_file = open_file
         self._saver: Saver[tuple[History, float]] | None = None

@@ -141,7 +141,7 @@ class Service:
             publisher, partial(state_directory.file, OverrideFile), self.checking.follow
         )
         self._history = RecordedHistory(
-            publisher, partial(state_directory.file, HistoryFile), lambda: checks.states
+            publisher, partial(state_directory.file, HistoryFile), checks.state_of
         )
         self.answers = Answers(publisher, on_progress=partial(self._notify_systemd, "WATCHDOG=1"))
         self.pages = Pages(publisher, self)

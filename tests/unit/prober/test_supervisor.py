@@ -190,3 +190,14 @@ async def test_restored_states_are_used_at_startup(peers: Peers) -> None:
     checks.restore({key: down, key._replace(address=TWO): down})
     assert healths(checks) == {ONE: "down"}
     assert checks.states[key].verdict is Verdict.DOWN
+
+
+async def test_a_published_verdict_has_its_state_while_its_report_waits(peers: Peers) -> None:
+    checks = Supervisor(spawn_checker, lambda: None)
+    watch(checks, peers, ONE)
+    ((key, before),) = checks.states.items()
+    assert checks.state_of(key) is before
+    refused = ProbeResult(Reason.UNREACHABLE, "connect")
+    down = fast_step(fast_step(before, refused, 1.0), refused, 2.0)
+    checks._reports.waiting.append(Report({key: down}, {}, 0, (), ()))
+    assert (healths(checks), checks.state_of(key)) == ({ONE: "down"}, down)

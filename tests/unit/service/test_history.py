@@ -18,7 +18,7 @@ async def test_a_step_of_the_clock_is_not_outage_time(monkeypatch):
 
     set_clocks(1000, 0)
     component = history.RecordedHistory(
-        SimpleNamespace(listen=listeners.append), lambda: None, dict
+        SimpleNamespace(listen=listeners.append), lambda: None, {}.get
     )
     await component.start(AsyncExitStack())
     (publish,) = listeners
