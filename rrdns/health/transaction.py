@@ -19,6 +19,7 @@ from rrdns.model.targets import (
     Memory,
     ProbeResult,
     Reason,
+    Sample,
     TransactionSettings,
 )
 
@@ -142,14 +143,20 @@ def is_slow(reply: ProbeResult, settings: TransactionSettings) -> bool:
     return any(reply.seconds.get(phase, 0.0) > limit for phase in TRANSACTION_PHASES)
 
 
+def sending_order(settings: TransactionSettings) -> list[str]:
+    """Return the names of the test messages. EICAR goes early: a dead scanner delays each one."""
+    return [CONTROL, *sorted(settings.samples, key=lambda sample: sample is not Sample.EICAR)]
+
+
 def goes_on(replies: Replies, settings: TransactionSettings, memory: Memory) -> bool:
-    """Return whether the next sample is worth sending, given the replies so far."""
+    """Return whether to send the next sample; after a failure, that would delay the failover."""
     *_, (name, reply) = replies.items()
-    if name != CONTROL:
-        return reply.ok or (is_answered(reply) and is_accepted(replies[CONTROL]))
-    # A hung scanner would take as long again for a sample, which only delays the failover.
-    is_hung = reply.reason is Reason.BUSY and memory.control and is_slow(reply, settings)
-    return is_answered(reply) and not is_hung
+    if name == CONTROL:
+        is_hung = reply.reason is Reason.BUSY and memory.control and is_slow(reply, settings)
+        return is_answered(reply) and not is_hung
+    if is_accepted(reply):
+        return not (name in memory.refused and memory.control and settings.removes_unfiltered)
+    return reply.ok or (is_answered(reply) and is_accepted(replies[CONTROL]))
 
 
 def judge_messages(
@@ -165,7 +172,7 @@ def judge_messages(
     if has_control and memory.control is False:
         # The earlier refusals were those of a node that rejected every message of this check.
         memory = memory._replace(refused=frozenset())
-    samples = {name: reply for name, reply in replies.items() if name != CONTROL}
+    samples = {name: replies[name] for name in settings.samples if name in replies}
     accepted = [name for name, reply in samples.items() if is_accepted(reply)]
     refused = [name for name, reply in samples.items() if _is_refusal(reply, control)]
     result = judge_reply(control, settings, check)

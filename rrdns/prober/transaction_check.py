@@ -136,7 +136,7 @@ async def transact(
             return transaction.judge_default(reply, settings, check, memory, now)
         return transaction.judge_reply(reply, settings, check)
     replies: dict[str, ProbeResult] = {}
-    for name in (CONTROL, *settings.samples):
+    for name in transaction.sending_order(settings):
         if transcript is not None:
             remark = "control message" if name == CONTROL else f"sample {name}"
             transcript.append(TranscriptLine(0.0, "*", remark))

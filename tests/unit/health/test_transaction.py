@@ -10,6 +10,7 @@ from rrdns.health.transaction import (
     judge_default,
     judge_messages,
     judge_reply,
+    sending_order,
 )
 from rrdns.model.targets import (
     CONTROL,
@@ -141,10 +142,10 @@ MESSAGE = {
 
 
 def messages(rounds, memory=NEW, settings=FULL):
-    """Return the last result; each word has the replies to the control, GTUBE and EICAR."""
+    """Return the last result; each word has the replies to the control, EICAR and GTUBE."""
     for word in rounds.split():
         replies = {}
-        for name, letter in zip((CONTROL, *BOTH), word, strict=False):
+        for name, letter in zip(sending_order(settings), word, strict=False):
             assert not replies or goes_on(replies, settings, memory)
             replies[name] = MESSAGE[letter]
         assert len(word) == 3 or not goes_on(replies, settings, memory)
@@ -157,16 +158,17 @@ def messages(rounds, memory=NEW, settings=FULL):
     ("rounds", "expected", "tested"),
     [
         ("255", PASSED, "control gtube eicar"),
-        ("252", (Reason.OK, Caution.NEVER_REFUSED), "control gtube"),
+        ("225", (Reason.OK, Caution.NEVER_REFUSED), "control gtube"),
+        ("255 22", (Reason.UNFILTERED, None), ""),
         ("255 252", (Reason.UNFILTERED, None), ""),
-        ("255 22l", (Reason.UNFILTERED, None), ""),
-        ("255 22s", (Reason.STALLS, None), ""),
+        ("555 52l", (Reason.UNFILTERED, None), ""),
+        ("555 52s", (Reason.STALLS, None), ""),
         # soft_bounce
         ("244", PASSED, "control gtube eicar"),
-        ("244 242", (Reason.UNFILTERED, None), ""),
+        ("244 22", (Reason.UNFILTERED, None), ""),
         # A single deferral does not turn a node that filters after the queue into a broken one.
         ("222 244 222", (Reason.OK, Caution.NEVER_REFUSED), "control"),
-        ("222 244 244 222", (Reason.UNFILTERED, None), ""),
+        ("222 244 244 22", (Reason.UNFILTERED, None), ""),
         ("25g", (Reason.GREYLISTED, Caution.GREYLISTED), ""),
         ("255 25t", (Reason.GREYLISTED, Caution.GREYLISTED), ""),
         # Without a control, nothing is claimed, but the samples can still fail.
@@ -183,7 +185,7 @@ def messages(rounds, memory=NEW, settings=FULL):
         ("255 555 555", (Reason.OK, Caution.CONTROL_REJECTED), ""),
         ("255 t55", (Reason.OK, Caution.CONTROL_REJECTED), ""),
         # Once the sender is repaired, the refusals of a node that rejected everything are void.
-        ("555 252", (Reason.OK, Caution.NEVER_REFUSED), "control gtube"),
+        ("555 225", (Reason.OK, Caution.NEVER_REFUSED), "control gtube"),
     ],
 )
 def test_a_refused_sample_counts_only_beside_an_accepted_control(rounds, expected, tested):
@@ -193,11 +195,11 @@ def test_a_refused_sample_counts_only_beside_an_accepted_control(rounds, expecte
 
 
 def test_refusals_that_an_earlier_release_recorded_still_count():
-    assert messages("252", Memory(refused=frozenset(BOTH))).reason is Reason.UNFILTERED
+    assert messages("225", Memory(refused=frozenset(BOTH))).reason is Reason.UNFILTERED
 
 
 def test_an_unfiltered_node_may_only_raise_a_warning():
-    result = messages("252", FILTERED, replace(FULL, removes_unfiltered=False))
+    result = messages("225", FILTERED, replace(FULL, removes_unfiltered=False))
     assert result.warning == (
         Caution.UNFILTERED,
         "accepted the test virus (EICAR), which it used to reject",
