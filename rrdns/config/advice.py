@@ -48,10 +48,31 @@ def advise(
     _check_examples(report, root)
     _check_delegated_hosts(report, root)
     _check_commands(report)
+    _note_lost_transactions(report, root)
     check_spf(report, config, {absolute(key): key for key in root.zones})
     check_key_order(report, root, config)
     check_handwriting(report)
     return tuple(report.sorted())
+
+
+def _note_lost_transactions(report: Report, root: RootModel) -> None:
+    """Note where `check` turns off the default transaction check, which is easy to overlook."""
+    places = [
+        *((("nodes", name), node.health) for name, node in root.nodes.items()),
+        *(
+            (("zones", apex, "hosts", label), host.health)
+            for apex, zone in root.zones.items()
+            for label, host in zone.hosts.items()
+        ),
+    ]
+    has_default = root.health.model_fields_set.isdisjoint({"check", "transaction"})
+    for path, health in places if has_default else [((), root.health)]:
+        if health is not None and health.model_fields_set & {"check", "transaction"} == {"check"}:
+            message = (
+                "`check` turns off the default transaction check: add `transaction: true` to keep"
+                " one, or `transaction: false` to silence this note"
+            )
+            report.info(report.at(*path, "health", "check"), message)
 
 
 def _check_negative_ttls(report: Report, root: RootModel) -> None:

@@ -173,13 +173,6 @@ class Targets:
                 " digits and hyphens (RFC 5321, section 4.1.2)"
             )
             self.report.warning(self.report.at(*path, "helo"), message)
-        is_turned_off = self.base.transaction is not None and settings.transaction is None
-        if model is not None and is_turned_off and "transaction" not in model.model_fields_set:
-            message = (
-                "`check` turns off the default transaction check: add `transaction: true` to keep"
-                " one, or `transaction: false` to silence this note"
-            )
-            self.report.info(self.report.at(*path, "check"), message)
         if model is not None and model.transaction and settings.transaction:
             self._check_samples((*path, "transaction"), model.transaction, settings.transaction)
         if model is None or settings.check is not Check.RCPT or settings.recipient is not None:

@@ -238,8 +238,18 @@ def test_an_old_default_may_be_spelled_out_in_one_of_two_places(tmp_path, one, o
 )
 def test_a_note_says_that_check_turns_the_default_transaction_off(tmp_path, health, notes):
     (tmp_path / "rrdns.yaml").write_text(f"health: {{{health}}}" + TWO_PLACES % ("rise: 3", ""))
-    problems = load(tmp_path / "rrdns.yaml").problems
+    problems = load(tmp_path / "rrdns.yaml").advice
     assert [each.severity for each in problems if "turns off" in each.message] == ["info"] * notes
+
+
+def test_the_note_names_each_node_and_host_that_sets_check(tmp_path):
+    (tmp_path / "rrdns.yaml").write_text(TWO_PLACES % ("check: tcp", "check: banner"))
+    loaded = load(tmp_path / "rrdns.yaml")
+    assert [each.path for each in loaded.advice if "turns off" in each.message] == [
+        "nodes.filter1.health.check",
+        "zones.example.com.hosts.mx2.health.check",
+    ]
+    assert not any("turns off" in each.message for each in loaded.problems)
 
 
 def test_a_command_gets_more_time_than_a_monitoring_plugin_allows_itself():
