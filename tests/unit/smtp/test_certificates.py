@@ -6,8 +6,7 @@ import ssl
 
 import pytest
 from cryptography import x509
-from cryptography.hazmat.primitives.asymmetric import ec
-from cryptography.hazmat.primitives.hashes import SHA256
+from cryptography.hazmat.primitives.asymmetric import ed25519
 from cryptography.hazmat.primitives.serialization import Encoding
 from cryptography.x509.oid import NameOID
 from hypothesis import given
@@ -15,7 +14,8 @@ from hypothesis import strategies as st
 
 from rrdns.smtp.certificates import MAX_NAMES, Chain, key_digest, read_chain
 
-KEY = ec.generate_private_key(ec.SECP256R1())
+# A fixed key with deterministic signatures, so that the property test damages the same bytes.
+KEY = ed25519.Ed25519PrivateKey.from_private_bytes(bytes(32))
 BEGINNING = datetime.datetime(2020, 1, 1, tzinfo=datetime.UTC)
 EXPIRY = datetime.datetime(2030, 1, 2, 3, 4, 5, tzinfo=datetime.UTC)
 
@@ -27,7 +27,7 @@ def certificate(
     builder = (
         x509.CertificateBuilder()
         .subject_name(x509.Name(subject))
-        .issuer_name(x509.Name([]))
+        .issuer_name(x509.Name.from_rfc4514_string("CN=Test Certificate Authority,O=Example"))
         .public_key(KEY.public_key())
         .serial_number(1)
         .not_valid_before(BEGINNING)
@@ -35,7 +35,7 @@ def certificate(
     )
     if names:
         builder = builder.add_extension(x509.SubjectAlternativeName(names), critical=False)
-    return builder.sign(KEY, SHA256()).public_bytes(Encoding.DER)
+    return builder.sign(KEY, None).public_bytes(Encoding.DER)
 
 
 DNS = x509.DNSName

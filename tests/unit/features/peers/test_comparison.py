@@ -28,6 +28,7 @@ from rrdns.model.snapshot import Snapshot
 from rrdns.selection.snapshot import make_snapshot
 
 NODES = "{" + ", ".join(f"filter{n}: {{primary: 192.0.2.{n}}}" for n in range(1, 13)) + "}"
+SEEDS = random.Random(1)
 TEXT = f"""\
 nodes: {NODES}
 health: {{check: none}}
@@ -41,7 +42,7 @@ domains: [{{names: [a.test]}}]
 
 
 def snapshot(directory: Path, text: str = TEXT) -> Snapshot:
-    return make_snapshot(load_text(directory, text), {}, seed=random.randbytes(16))
+    return make_snapshot(load_text(directory, text), {}, seed=SEEDS.randbytes(16))
 
 
 def named(found: list[Question], kind: Kind) -> list[Question]:

@@ -1,7 +1,6 @@
 """Comparing hosts whose replies hold only some of their addresses."""
 
 import asyncio
-import random
 import socket
 from contextlib import closing, suppress
 from dataclasses import replace
@@ -72,7 +71,7 @@ async def test_one_drain_among_200_nodes_is_the_only_difference(
     tmp_path: Path, policy: str, method: str
 ) -> None:
     config = _config(tmp_path, policy)
-    plain, twin = (make_snapshot(config, {}, seed=random.randbytes(16)) for _ in range(2))
+    plain, twin = (make_snapshot(config, {}, seed=byte * 16) for byte in (b"a", b"b"))
     drained = make_snapshot(config, {}, overrides={("n77", None): Override(Verdict.DOWN, 0.0)})
     assert await _difference(plain, twin) == set()
     assert await _difference(plain, drained) == {"192.0.2.77"}
