@@ -142,14 +142,21 @@ def step(
             certificates=_certificates(state.certificates, result, settings),
             load=load.observe(state.load, result, now, was_up=was_up),
         )
-    if state.override is not None or assessment.is_draining:
+    return assessed(_through_drain(before, damped(state, result, now, settings)), now, settings)
+
+
+def damped(
+    state: TargetState, result: ProbeResult, now: float, settings: ProbeSettings
+) -> TargetState:
+    """Return the state after counting a result toward flap damping."""
+    if state.override is not None or state.assessment.is_draining:
         # Reboots during maintenance do not count as flapping.
         flaps = STEADY
     else:
-        is_down, has_failed = assessment.verdict is Verdict.DOWN, result.reason in _FLAP_REASONS
+        is_down, has_failed = state.verdict is Verdict.DOWN, result.reason in _FLAP_REASONS
         seen = Observation(is_down, has_failed, state.fast.failures > 0)
         flaps = damping.observe(state.flaps, seen, now, settings)
-    return assessed(_through_drain(before, replace(state, flaps=flaps)), now, settings)
+    return assessed(replace(state, flaps=flaps), now, settings)
 
 
 def _through_drain(before: TargetState, state: TargetState) -> TargetState:

@@ -21,6 +21,7 @@ from rrdns.health.lateness import BEAT_SECONDS, StallDetector, excuses
 from rrdns.health.state import (
     TargetState,
     configured,
+    damped,
     expired,
     new_state,
     next_seconds,
@@ -254,8 +255,11 @@ class Scheduler:
         self.failures[run.key, result.reason] += 1
         if result.reason is Reason.LOCAL and not watched.state.fast.is_local:
             self._tally.add(f"event=probe_local {describe_result(result)}", watched.words)
-        # Discard a failure if a probe that started later has already passed.
-        return None if run.started < watched.passed_probe_started else result
+        if run.started >= watched.passed_probe_started:
+            return result
+        # A later probe has passed, so the node is up. It still left this connection hanging.
+        self._enter(watched, damped(watched.state, result, now, watched.target.settings))
+        return None
 
     def _follow_with_transaction(self, watched: WatchedTarget, *, was_down: bool) -> None:
         """Schedule a transaction for a new or recovering target that passed the fast check.

@@ -6,8 +6,7 @@ from collections import Counter
 from dataclasses import replace
 
 import pytest
-from support.stages.scheduler import SETTINGS, VIRTUAL_TIME, Stage, now, target
-from support.worlds.assessments import Assessed
+from support.stages.scheduler import SETTINGS, VIRTUAL_TIME, Stage, health_labels, now, target
 
 from rrdns.model.targets import Check, TargetKey
 from rrdns.prober.pacer import Pacer, Run
@@ -156,11 +155,12 @@ async def test_a_thousand_targets() -> None:
     many = [target(f"10.0.{number // 250}.{number % 250}") for number in range(1000)]
     async with Stage(*many) as stage:
         await stage.first_round()
-        assert set(stage.scheduler.healths().values()) == {Assessed.UP}
+        assert set(health_labels(stage.scheduler).values()) == {"up"}
         stage.peers.modes = {one.address: "refused" for one in many}
         await asyncio.sleep(4)
-        assert set(stage.scheduler.healths().values()) == {Assessed.DOWN}
-        assert len(stage.scheduler.failures) == len(many)
+        assert set(health_labels(stage.scheduler).values()) == {"down"}
+        assert len(stage.scheduler.take_counts()[0]) == len(many)
         stage.set(many[:100], reload=True)
-        assert len(stage.scheduler.failures) == 100
+        await asyncio.sleep(4)
+        assert len(stage.scheduler.take_counts()[0]) == 100
         assert len(stage.scheduler.states) == 100

@@ -15,7 +15,7 @@ from support.stages.scheduler import (
     target,
 )
 
-from rrdns.model.targets import Check, Reason
+from rrdns.model.targets import Check, Reason, Verdict
 
 
 @pytest.fixture
@@ -121,6 +121,22 @@ async def test_servers_that_confirmed_together_get_out_of_phase_again(
     # The next interval must vary: servers that probe at the same time detect a failure no sooner
     # than a single server.
     assert min(waits) < 1.5 < max(waits) <= 3.001
+
+
+async def test_a_node_that_hangs_single_connections_is_damped() -> None:
+    async with Stage() as stage:
+        await asyncio.sleep(1)
+        for _ in range(SETTINGS.fall + 1):
+            assert not stage.scheduler.states[target().key].assessment.is_damped
+            stage.peers.modes[ADDRESS] = "mute"
+            stage.scheduler.probe_now(target().key)
+            await asyncio.sleep(0.1)
+            # The overlapping probe passes before the first one times out.
+            stage.peers.modes[ADDRESS] = "ok"
+            await asyncio.sleep(SETTINGS.banner_timeout_seconds + 5)
+        assert stage.peers.most_under_way == 2
+        assessment = stage.scheduler.states[target().key].assessment
+        assert (assessment.verdict, assessment.is_damped) == (Verdict.UP, True)
 
 
 async def test_a_slow_probe_never_overlaps() -> None:
