@@ -481,6 +481,18 @@ def test_exim_counts_only_mail_that_the_filter_deferred(exim, tmp_path, logs):
     assert (code, reply.partition(",")[0]) == (2, "down # mail is stuck: 2 queued for the filter")
 
 
+def test_all_of_exims_queue_may_wait_for_mailscanner(exim, tmp_path):
+    exim("", logs="no_message_logs")
+    options = ("--mta=exim", "--filter=hold", "--min-messages=2")
+    assert once(tmp_path, *options) == (0, "up ready # filter queue is empty")
+    (tmp_path / "input/A").mkdir(parents=True)
+    for name in ("1pAAAA-000000-00", "A/1pAAAA-000001-00"):
+        for part in "HD":
+            (tmp_path / f"input/{name}-{part}").touch()
+    code, reply = once(tmp_path, *options)
+    assert (code, reply.partition(",")[0]) == (2, "down # mail is stuck: 2 queued for the filter")
+
+
 def test_agent_has_the_syntax_of_python_3_6():
     ast.parse(AGENT.read_text(), feature_version=(3, 6))
 
