@@ -25,9 +25,9 @@ groups:
         annotations:
           summary: "{{ $labels.node }}/{{ $labels.role }} ({{ $labels.address }}) takes no mail"
           description: >-
-            The fast health check from {{ $labels.instance }} fails. The address is out of DNS
-            unless its host is failing open. `rrdns probe {{ $labels.node }}` shows the SMTP
-            dialogue.
+            The fast health check from {{ $labels.instance }} fails, or its cluster voted the
+            address down. The address is out of DNS unless its host is failing open. `rrdns probe {{
+            $labels.node }}` shows the SMTP dialogue.
           runbook: docs/troubleshooting.md#a-node-is-down
 
       - alert: RrdnsNodeRefusesMail

@@ -37,7 +37,7 @@ def _evaluate(document: dict[str, Any], now: float) -> tuple[int, str]:
     concerns = sorted((*summary.concerns, *others(document)), key=lambda each: -each.level)
     text = "; ".join([summary.flow, *(each.text for each in concerns)])
     nodes = filters(document["nodes"])
-    working = sum(not each.is_down for each in nodes)
+    working = sum(not (each.is_down or each.is_pending) for each in nodes)
     in_rotation = sum(node["in_rotation"] for node in document["nodes"])
     # Nagios performance data is LABEL=VALUE;WARN;CRIT;MIN;MAX. A threshold of "3:" alerts below 3.
     performance_data = (

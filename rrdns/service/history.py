@@ -13,7 +13,7 @@ from rrdns.service.publisher import Publisher
 from rrdns.store.history import HistoryFile
 from rrdns.store.saver import Saver
 from rrdns.table.table import Table
-from rrdns.web.check_results import result_sentence
+from rrdns.web.outage_reason import coded
 
 # The history is also saved at this interval when nothing changes, because after a crash it ends at
 # the last write. A change is saved at once.
@@ -80,4 +80,4 @@ def failure_text(state: TargetState | None) -> str:
     kind, check = next(iter(state.failed.items()))
     if (result := check.failure) is None:
         return "down before the restart, and not yet recovered"
-    return result_sentence(kind, result)
+    return coded(kind, result)

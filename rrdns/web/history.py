@@ -10,6 +10,7 @@ from rrdns.config.document import Scalar
 from rrdns.config.scalars import duration
 from rrdns.health.history import RETENTION_SECONDS, Event, History, Kind, Place
 from rrdns.model.names import to_text
+from rrdns.web.outage_reason import sentence
 from rrdns.web.replies import Reply, error_reply, json_reply
 from rrdns.web.view import View
 from rrdns.web.words import left_text
@@ -106,7 +107,8 @@ def columns(event: Mapping[str, Any]) -> tuple[str, str, str, str, str]:
     elif event["interrupted"]:
         length = f"at least {length}"
     kind = _KIND_TEXTS.get(event["kind"], event["kind"].replace("_", " "))
-    reason = "".join(char if char.isprintable() else "?" for char in event["reason"])
+    reason = sentence(event["reason"]) if event["kind"] == Kind.OUTAGE else event["reason"]
+    reason = "".join(char if char.isprintable() else "?" for char in reason)
     if event["count"] > 1:
         kind += f" ({event['count']} times)"
         reason = f"until {clock_text(event['end'])}; {reason}".removesuffix("; ")

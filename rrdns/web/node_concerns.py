@@ -40,6 +40,11 @@ class Filter(NamedTuple):
         """Whether none of the node's addresses accepts mail."""
         return all(map(_is_out, self.entries))
 
+    @property
+    def is_pending(self) -> bool:
+        """Whether all of the node's addresses have yet to pass their checks."""
+        return all(map(_is_pending, self.entries))
+
 
 def filters(nodes: Iterable[Document]) -> list[Filter]:
     """Group the `nodes` entries of a status, one per address, by node."""
@@ -142,8 +147,9 @@ def down(down: Sequence[Filter], is_all: bool, now: float) -> Iterator[Concern]:
     for node in sorted(down, key=lambda each: -_since(each)):
         if all(map(is_drained, node.entries)):
             text = f"was {_drain_text(node.entries[0])} ({age_text(now - _since(node))} ago)"
-            level = Level.CRITICAL if are_all_drained else Level.OK
-            drained.append((node.name, Concern(level, text)))
+            # Unlike an operator's drain, an agent's does not protect the last healthy node.
+            level = Level.OK if all(each["override"] for each in node.entries) else Level.WARNING
+            drained.append((node.name, Concern(Level.CRITICAL if are_all_drained else level, text)))
             continue
         is_unfit = all(map(_is_kept_out, node.entries))
         state = "not in rotation" if is_unfit else f"down {since_text(_since(node), now)}"

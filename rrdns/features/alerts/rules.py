@@ -66,8 +66,9 @@ RULES: Final = (
         f'{_DOWN} {_EXCEPT} {_UNCHECKED} {_EXCEPT} (rrdns_check_failed{{check!="fast"}}'
         f" {_EXCEPT} {_FAST_CHECK_FAILED})",
         _NODE + " takes no mail",
-        "The fast health check from {{ $labels.instance }} fails. The address is out of DNS unless"
-        " its host is failing open. `rrdns probe {{ $labels.node }}` shows the SMTP dialogue.",
+        "The fast health check from {{ $labels.instance }} fails, or its cluster voted the address"
+        " down. The address is out of DNS unless its host is failing open. `rrdns probe"
+        " {{ $labels.node }}` shows the SMTP dialogue.",
         "troubleshooting.md#a-node-is-down", unsure=_STILL_DOWN, shared=True,
         remark="This alert covers only the fast check; the other checks have their own alerts.",
     ),

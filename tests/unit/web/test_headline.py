@@ -230,7 +230,7 @@ def test_a_node_that_its_agent_drained_may_be_switched_off():
     off = checked(2, "agent", AGENT_DRAIN, "down", "agent_unreachable") | {"last": SILENT}
     off["checks"]["agent"]["last"] = last("inconclusive", None)
     text = "filter2 was drained by its agent: kernel update (10m ago)"
-    assert summary(node(1), off) == (OK, [text])
+    assert summary(node(1), off) == (WARNING, [text])
 
 
 @pytest.mark.parametrize(
