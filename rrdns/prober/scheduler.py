@@ -209,7 +209,8 @@ class Scheduler:
 
     async def close(self) -> None:
         """Stop all probes and wait until their connections are closed."""
-        self._disarm()
+        if self._timer is not None:
+            self._timer.cancel()
         await asyncio.gather(*(pacer.close() for pacer in self._pacers.values()))
 
     # --- running one check ----------------------------------------------------------------------
@@ -355,11 +356,6 @@ class Scheduler:
     def _arm(self) -> None:
         self._timer = asyncio.get_running_loop().call_later(BEAT_SECONDS, self._beat)
 
-    def _disarm(self) -> None:
-        if self._timer is not None:
-            self._timer.cancel()
-            self._timer = None
-
     def _beat(self) -> None:
         # Run the periodic supervision from a timer instead of a task, so that it never depends on
         # the probes.
@@ -373,9 +369,6 @@ class Scheduler:
         if now >= self._sweep_at:
             self._sweep_at = now + _POLL_SECONDS
             self._sweep_targets(now)
-            if not any(CheckKind.FAST in each.state.checks for each in self._watched.values()):
-                # Stop the timer while there is nothing to probe, to save CPU.
-                self._disarm()
 
     def _overlap_overdue(self, now: float) -> None:
         for run in self._fast.running:

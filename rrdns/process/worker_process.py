@@ -4,6 +4,7 @@ A thread would compete for the GIL with the threads that answer queries. The wor
 module-level function, because it is pickled along with its arguments and result.
 """
 
+import os
 import pickle
 import signal
 import subprocess
@@ -15,7 +16,6 @@ from contextlib import suppress
 from subprocess import PIPE
 from typing import Any, ParamSpec, TypeVar
 
-from rrdns.process.priority import be_idle
 from rrdns.process.signals import blocking_signals, ignore_signals
 
 P = ParamSpec("P")
@@ -77,7 +77,9 @@ def run() -> None:
     ignore_signals()
     # If the server dies during a piece of work, exit without a traceback.
     signal.signal(signal.SIGPIPE, signal.SIG_DFL)
-    be_idle()
+    # Some platforms have no SCHED_IDLE.
+    with suppress(OSError, AttributeError):
+        os.sched_setscheduler(0, os.SCHED_IDLE, os.sched_param(0))
     requests, results = sys.stdin.buffer, sys.stdout.buffer
     while requests.peek(1):  # type: ignore[union-attr]
         work, args, kwargs = pickle.load(requests)  # noqa: S301 - the server wrote it

@@ -6,8 +6,6 @@ import threading
 from collections.abc import Callable
 from contextlib import suppress
 
-from rrdns.process.priority import be_prompt
-
 # The kernel's scheduler statistics for a thread: its CPU time, and its time waiting for a core.
 _SCHEDULE = "/proc/self/task/{}/schedstat"
 
@@ -48,5 +46,4 @@ class LoopThread:
     def _run(self) -> None:
         # Signals are for the main thread, and would only wake this one.
         signal.pthread_sigmask(signal.SIG_BLOCK, signal.valid_signals())
-        be_prompt()
         self._work()

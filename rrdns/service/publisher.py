@@ -6,6 +6,7 @@ which replaces the old one atomically.
 """
 
 import asyncio
+import gc
 import logging
 import os
 import threading
@@ -20,7 +21,6 @@ from rrdns.model.assessment import Assessments
 from rrdns.model.index import Index, index_of
 from rrdns.model.settings import Config
 from rrdns.model.snapshot import Snapshot
-from rrdns.process.memory import GcFreezer
 from rrdns.process.threads import in_background
 from rrdns.selection.select import NO_OVERRIDES, Overrides
 from rrdns.selection.snapshot import make_snapshot
@@ -100,7 +100,6 @@ class Publisher:
             make_snapshot, made_up_secret=os.urandom(SECRET_BYTES), seed=os.urandom(SECRET_BYTES)
         )
         self._listeners: list[Listener] = []
-        self._settling = GcFreezer()
         self._revising = asyncio.Lock()
         self._swapping = threading.RLock()
         self._begun = False
@@ -132,7 +131,9 @@ class Publisher:
         self._outlet = outlet
         self._begun = True
         self._publish(self.table)
-        self._settling.settle()
+        # Later collections skip what startup has created, and so take little time.
+        gc.collect()
+        gc.freeze()
 
     def note_change(self) -> None:
         """Publish a change at once, and batch further changes in the next 100 ms into one."""
@@ -176,7 +177,7 @@ class Publisher:
             self.config, self.index = config, index
             self._adopt(config)
             self._publish(table)
-            self._settling.settle()
+            gc.collect()
 
     def troubles(self) -> Iterable[str]:
         """Yield an error message for a failed publish, and one for each failing input."""

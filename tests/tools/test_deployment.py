@@ -58,7 +58,7 @@ def test_the_service_may_change_groups_and_lower_its_priority() -> None:
         "@system-service",
         "~@privileged @resources",
         "@chown",
-        "setpriority sched_setscheduler sched_setattr",
+        "setpriority sched_setscheduler",
     ]
 
 

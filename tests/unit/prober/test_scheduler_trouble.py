@@ -193,14 +193,13 @@ async def test_closing_twice_and_without_targets() -> None:
     await scheduler.close()
 
 
-async def test_without_probes_it_rests_and_goes_on_when_there_are_some(caplog):
+async def test_a_time_without_probes_is_no_trouble(caplog):
     async with Stage(target(settings=replace(SETTINGS, check=Check.NONE))) as stage:
         await asyncio.sleep(60)
-        assert stage.scheduler._timer is None
         assert not list(stage.scheduler.troubles())
         stage.set([target()], reload=True)
         await stage.until("up")
-        # Only the scheduler's timer expires states, so an expiry proves that the timer runs again.
+        # Only the scheduler's timer expires states, so an expiry proves that the timer runs.
         stage.peers.modes[ADDRESS] = "local"
         await stage.until("unknown")
     assert "event=stalled" not in caplog.text

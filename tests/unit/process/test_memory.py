@@ -1,18 +1,15 @@
-"""Tests that large freed blocks return to the system, and that a reload's garbage is freed."""
+"""Tests that large freed blocks return to the system, and that startup collects no garbage."""
 
 import ctypes
 import gc
 import platform
 import subprocess
 import sys
-import weakref
-from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
 
 from rrdns.process.memory import (
-    GcFreezer,
     give_back_free_pages,
     give_back_large_blocks,
     uncollected,
@@ -68,33 +65,6 @@ def test_free_pages_between_used_blocks_go_back() -> None:
     before = resident_pages()
     assert give_back_free_pages()
     assert before - resident_pages() > 5000
-
-
-class _Cycle:
-    def __init__(self) -> None:
-        self.itself = self
-
-
-@pytest.fixture
-def thawed() -> Iterator[None]:
-    """Unfreeze the garbage collector after the test, so that other tests' objects are freed."""
-    yield
-    gc.unfreeze()
-
-
-@pytest.mark.usefixtures("thawed")
-def test_frozen_objects_are_collected_only_occasionally() -> None:
-    settling = GcFreezer()
-    stays, under_way = _Cycle(), _Cycle()
-    settling.settle()
-    assert not any(found is stays for found in gc.get_objects())
-    freed = weakref.ref(under_way)
-    del under_way
-    gc.collect()
-    assert freed() is not None
-    for _ in range(32):
-        settling.settle()
-    assert freed() is None
 
 
 def test_garbage_collection_is_deferred_during_startup() -> None:
