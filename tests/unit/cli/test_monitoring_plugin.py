@@ -30,6 +30,12 @@ def test_all_is_well() -> None:
     )
 
 
+def test_a_pending_node_does_not_count_as_working():
+    only = host("mx1.example.com.", member("filter1", "primary", "192.0.2.11"))
+    view = make_view(only, states={only.members[0].target.key: fresh(0.0, is_pending=True)})
+    assert "filters=0;" in check(lambda: status(view))[1]
+
+
 def test_a_filter_is_down() -> None:
     code, line = check(lambda: status(cluster()))
     assert code == 2 if "CRITICAL" in line else code == 1

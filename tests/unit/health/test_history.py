@@ -18,6 +18,7 @@ from rrdns.health.history import (
     Subject,
 )
 from rrdns.health.history_recorder import MAX_EVENTS_PER_SUBJECT, HistoryRecorder
+from rrdns.model.assessment import Failure
 from rrdns.model.targets import Override, Verdict
 from rrdns.selection.snapshot import make_snapshot
 
@@ -46,6 +47,12 @@ def events(recorded, now=10_000):
         (each.subject.kind, each.start, each.end, each.reason)
         for each in recorded.history().between(0, now)
     ]
+
+
+def test_an_overloaded_node_that_stays_in_dns_has_no_outage():
+    busy = UP._replace(was_busy=True)
+    full = DOWN._replace(failures=frozenset({Failure.DEFERS}), is_full=True, was_busy=True)
+    assert events(recorder((0, snapshot()), (10, snapshot(full, busy, busy)))) == []
 
 
 def test_an_outage_is_one_event_although_two_hosts_have_the_address():

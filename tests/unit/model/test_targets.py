@@ -3,7 +3,7 @@
 from dataclasses import replace
 
 from rrdns.model.rrtypes import AAAA, A
-from rrdns.model.targets import Check, Family, ProbeResult, ProbeSettings, Reason, Target
+from rrdns.model.targets import Check, Family, Memory, ProbeResult, ProbeSettings, Reason, Target
 
 V4 = Target("192.0.2.1", ProbeSettings())
 V6 = Target("2001:db8::1", ProbeSettings(port=26, check=Check.TCP))
@@ -26,3 +26,8 @@ def test_probes_go_to_the_address_unless_there_is_another_for_them() -> None:
 
 def test_only_ok_passes() -> None:
     assert [reason for reason in Reason if ProbeResult(reason).ok] == [Reason.OK]
+
+
+def test_memory_names_what_was_accepted():
+    assert Memory(control=False, postmaster=True).accepted_before == ["postmaster"]
+    assert Memory(control=True).accepted_before == ["control"]

@@ -39,3 +39,9 @@ def test_peers_the_resolver_and_text_records_are_written():
         "mx1.example.com": {"records": {"": {"type": "TXT", "values": ["no"]}}},
         "mx2.example.com": {},
     }
+
+
+def test_a_backup_keeps_its_own_address():
+    hosts = (MxHost(MX1, PARENT, ("10.0.0.1",)), MxHost(MX2, PARENT, ("10.0.0.2",), preference=20))
+    written = yaml.safe_load(text.configuration(Survey(hosts, (NameServer(NS),)), None))
+    assert written["nodes"] == {"filter1": {"mx10": "10.0.0.1"}, "filter2": {"mx20": "10.0.0.2"}}
