@@ -106,7 +106,8 @@ def cluster() -> Iterator[Cluster]:
                 "smtpd_milters": f"inet:{fragile.endpoint}",
                 "milter_default_action": "accept",
             },
-            "small-disk": {"smtpd_milters": f"inet:{steady.endpoint}"},
+            # Postfix would mail its postmaster about the full disk, if space is freed in time.
+            "small-disk": {"smtpd_milters": f"inet:{steady.endpoint}", "notify_classes": ""},
             "after-queue": {"content_filter": f"smtp:[{CONTENT_FILTER}]:25"},
         }
         nodes = {
