@@ -37,7 +37,7 @@ tests:
           - exp_labels: {severity: ticket, job: rrdns, instance: "ns1:9353", node: server1, role: primary, address: 192.0.2.11, port: "25"}
             exp_annotations:
               summary: "server1/primary (192.0.2.11) takes no mail"
-              description: "The fast health check from ns1:9353 fails. The address is out of DNS unless its host is failing open. `rrdns probe server1` shows the SMTP dialogue."
+              description: "The fast health check from ns1:9353 fails, or its cluster voted the address down. The address is out of DNS unless its host is failing open. `rrdns probe server1` shows the SMTP dialogue."
               runbook: docs/troubleshooting.md#a-node-is-down
 
   - name: a host without healthy addresses
@@ -701,7 +701,7 @@ tests:
           - exp_labels: {severity: ticket, job: rrdns, instance: "ns1:9353", node: server1, role: primary, address: 192.0.2.11, port: "25"}
             exp_annotations:
               summary: "server1/primary (192.0.2.11) takes no mail"
-              description: "The fast health check from ns1:9353 fails. The address is out of DNS unless its host is failing open. `rrdns probe server1` shows the SMTP dialogue."
+              description: "The fast health check from ns1:9353 fails, or its cluster voted the address down. The address is out of DNS unless its host is failing open. `rrdns probe server1` shows the SMTP dialogue."
               runbook: docs/troubleshooting.md#a-node-is-down
       - {eval_time: 3m, alertname: RrdnsNodeRefusesMail, exp_alerts: []}
       - {eval_time: 3m, alertname: RrdnsNodeCheckFailed, exp_alerts: []}

@@ -33,8 +33,9 @@ def test_a_message_has_the_format_of_alertmanager() -> None:
     }  # fmt: skip
     annotations = {
         "summary": "server2/primary (192.0.2.21) takes no mail",
-        "description": "The fast health check from ns1 fails. The address is out of DNS unless its"
-        " host is failing open. `rrdns probe server2` shows the SMTP dialogue.",
+        "description": "The fast health check from ns1 fails, or its cluster voted the address"
+        " down. The address is out of DNS unless its host is failing open. `rrdns probe server2`"
+        " shows the SMTP dialogue.",
         "runbook": "docs/troubleshooting.md#a-node-is-down",
         "reason": "sent no greeting in time",
         "mail": "2 of 3 nodes up, tested up to EHLO; whether they accept mail is not tested",
