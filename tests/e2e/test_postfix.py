@@ -10,6 +10,7 @@ import pytest
 from support.smtp.peers import PATIENT
 from support.smtp.postfix import HOST, RECIPIENT, Postfix, postfix
 from support.smtp.tls import issued, trusted
+from support.waiting import wait_until
 
 from rrdns.model.targets import Check, ProbeResult, ProxyProtocol, Reason, Target
 from rrdns.prober.probe import probe
@@ -100,11 +101,16 @@ def test_postscreen(server: Postfix) -> None:
 
 
 def test_postscreen_does_see_who_hurries(server: Postfix) -> None:
-    with socket.create_connection(
-        ("127.0.0.1", server.screened), 20, source_address=("127.0.0.31", 0)
-    ) as hasty:
-        hasty.sendall(b"EHLO probe.test\r\nQUIT\r\n")
-        while hasty.recv(4096):
-            pass
-    server.wait_for(1, "PREGREET")
-    assert [line for line in faults(server) if "PREGREET" in line]
+    # A client that is delayed misses postscreen's short wait, so each attempt is a new client.
+    sources = (f"127.0.0.{number}" for number in range(31, 255))
+
+    def hurry():
+        with socket.create_connection(
+            ("127.0.0.1", server.screened), 20, source_address=(next(sources), 0)
+        ) as hasty:
+            hasty.sendall(b"EHLO probe.test\r\nQUIT\r\n")
+            while hasty.recv(4096):
+                pass
+        return [line for line in faults(server) if "PREGREET" in line]
+
+    assert wait_until(hurry, 60, "postscreen logs PREGREET", pause_seconds=0.5)
