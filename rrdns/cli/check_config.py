@@ -128,7 +128,7 @@ def _about_lists(path: str, copy: str, loaded: LoadResult) -> Iterator[Problem]:
 
     The last good lists are in the state directory, which not every user can read.
     """
-    settings, found = loaded.config.sources, loaded
+    settings, complete = loaded.config.sources, loaded
     for name, text in loaded.texts.items():
         last = kept_list(loaded.config.server.state_directory, name) if settings.keep else None
         if last is None or last == text:
@@ -139,8 +139,8 @@ def _about_lists(path: str, copy: str, loaded: LoadResult) -> Iterator[Problem]:
             yield replace(HeldBackList(why, last).problem(name), severity=Severity.WARNING)
             # Load as a starting server would, with the last good list in place of a held-back one,
             # so that the domains of a held-back list do not count as removed.
-            found = load(path, tolerant=True, recall=kept_list, reader=_CopyReader(path, copy))
-    _, gone = lost_since_accepted(path, found)
+            complete = load(path, tolerant=True, recall=kept_list, reader=_CopyReader(path, copy))
+    _, gone = lost_since_accepted(path, complete)
     for problem in gone:
         yield replace(problem, file=path, severity=Severity.WARNING)
     for source in settings.others:

@@ -64,8 +64,8 @@ def _why(node: Node, role: str, asking: Sequence[HostModel]) -> str:
     if not of_role:
         if role in ProbeModel.model_fields:
             return f"{role} is read as a role here: move this health check setting under `health`"
-        known = [word for host in asking for word in host.role or ()]
-        return f"no host uses the role {role}{_hint(role, known)}"
+        requested_roles = [word for host in asking for word in host.role or ()]
+        return f"no host uses the role {role}{_hint(role, requested_roles)}"
     of_pool = [host for host in of_role if (host.pool or "default") == node.pool]
     if not of_pool:
         pools = [host.pool or "default" for host in of_role]
@@ -78,8 +78,8 @@ def _why(node: Node, role: str, asking: Sequence[HostModel]) -> str:
     return f"no host uses the role {role}: the hosts prefer another role of this node"
 
 
-def _hint(word: str, known: Iterable[str]) -> str:
-    names = {name.lower(): name for name in known}
+def _hint(word: str, roles: Iterable[str]) -> str:
+    names = {name.lower(): name for name in roles}
     near = near_names(word.lower(), names)
     if near:
         return f": did you mean {names[near[0]]}?"

@@ -204,8 +204,8 @@ cdef struct found_t:
     # The closest enclosing apex; NULL if the QNAME itself has a node in the table.
     const node_t *apex
     # An answer from a hosted zone is not precompiled. It is built in these fields, and `entry` then
-    # points to `made`.
-    entry_t made
+    # points to `own_entry`.
+    entry_t own_entry
     body_t body
     uint8_t octets[MADE_OCTETS]
 
@@ -220,7 +220,7 @@ cdef struct executor_t:
     uint64_t *counts
     uint16_t first_tally[TYPE_PLACES]
     const asked_t *asked     # the query that was executed last
-    found_t found            # the table lookup result of the last query
+    found_t hit              # the table lookup result of the last query
     asked_t own              # storage for the query that `execute` parses
 
 

@@ -24,17 +24,17 @@ cdef uint64_t OFFSET = 0x00000000FFFFFFFF
 
 def insert(bytearray blob, object slots, Py_ssize_t end, list names):
     cdef Py_buffer view
-    cdef list known = []
+    cdef list duplicates = []
     PyObject_GetBuffer(slots, &view, PyBUF_WRITABLE)
     try:
-        _insert(blob, <uint64_t *> view.buf, view.len // 8 - 1, end + 1, names, known)
+        _insert(blob, <uint64_t *> view.buf, view.len // 8 - 1, end + 1, names, duplicates)
     finally:
         PyBuffer_Release(&view)
-    return known
+    return duplicates
 
 
 cdef int _insert(
-    bytearray blob, uint64_t *slots, uint64_t mask, Py_ssize_t offset, list names, list known
+    bytearray blob, uint64_t *slots, uint64_t mask, Py_ssize_t offset, list names, list duplicates
 ) except -1:
     cdef Py_ssize_t index, size
     cdef uint64_t hashed, place, word
@@ -51,7 +51,7 @@ cdef int _insert(
                 offset += size + 2
                 break
             if not (word ^ hashed) & TAG and _stands(blob, (word & OFFSET) + 1, name, size):
-                known.append(index)
+                duplicates.append(index)
                 del blob[offset - 1 : offset + 1 + size]
                 break
             place = (place + 1) & mask
@@ -82,7 +82,7 @@ def parents(bytearray blob, Py_ssize_t start):
     cdef const uint8_t *stop
     cdef Py_ssize_t end = PyByteArray_GET_SIZE(blob), last = min(end, start + BLOCK_OCTETS)
     cdef Py_ssize_t size, place
-    cdef dict found = {}
+    cdef dict counts = {}
     # A small cache of recent parent names, since most domains share a few.
     cdef parent_t seen[REMEMBERED]
     cdef parent_t *parent
@@ -102,20 +102,20 @@ def parents(bytearray blob, Py_ssize_t start):
         place = size * 31 + (stop[-1] if size > 1 else 0) * 7 + (stop[-2] if size > 2 else 0)
         parent = &seen[place % REMEMBERED]
         if parent.size != size or memcmp(parent.name, name, size):
-            _count(found, parent)
+            _count(counts, parent)
             parent.name = name
             parent.size = size
             parent.count = 0
         parent.count += 1
     for place in range(REMEMBERED):
-        _count(found, &seen[place])
-    return found, start
+        _count(counts, &seen[place])
+    return counts, start
 
 
-cdef int _count(dict found, const parent_t *parent) except -1:
+cdef int _count(dict counts, const parent_t *parent) except -1:
     if parent.count:
         name = PyBytes_FromStringAndSize(<const char *> parent.name, parent.size)
-        found[name] = found.get(name, 0) + parent.count
+        counts[name] = counts.get(name, 0) + parent.count
     return 0
 
 
@@ -130,7 +130,7 @@ def strangers(bytearray blob, bytearray other, object slots, list numbers, Py_ss
     cdef Py_ssize_t end = PyByteArray_GET_SIZE(blob), last = min(end, start + BLOCK_OCTETS)
     cdef Py_ssize_t size, place
     cdef Py_buffer view
-    cdef list found = []
+    cdef list changed = []
     PyObject_GetBuffer(slots, &view, PyBUF_SIMPLE)
     try:
         while start < last:
@@ -145,10 +145,10 @@ def strangers(bytearray blob, bytearray other, object slots, list numbers, Py_ss
                 view.len // 8 - 1, record + 2, size,
             )
             if place < 0 or _number(there + place) != <int> numbers[_number(record)]:
-                found.append(PyBytes_FromStringAndSize(<const char *> record + 2, size))
+                changed.append(PyBytes_FromStringAndSize(<const char *> record + 2, size))
     finally:
         PyBuffer_Release(&view)
-    return found, start
+    return changed, start
 
 
 cdef inline int _number(const uint8_t *record) noexcept nogil:

@@ -131,9 +131,9 @@ class Misses:
     ) -> bytes | None:
         if self._on_demand is None:
             return None
-        made = self._on_demand.made
+        signed_before = self._on_demand.signature_count
         reply = self._on_demand.answer(packet, query, slot, asker.client, asker.unix_now)
-        self.is_owed = self._on_demand.made > made
+        self.is_owed = self._on_demand.signature_count > signed_before
         return reply
 
     def take_rest(self) -> Iterator[bytes] | None:
@@ -150,11 +150,11 @@ class Misses:
         return later
 
     def _update(
-        self, found: "Answer", query: Query, asker: Asker, send: Callable[[bytes], None]
+        self, response: "Answer", query: Query, asker: Asker, send: Callable[[bytes], None]
     ) -> None:
         from rrdns.features.secondaries.requests import updated
 
-        update, chain, snapshot = found.update, found.chain, self.snapshot
+        update, chain, snapshot = response.update, response.chain, self.snapshot
         assert update is not None and chain is not None  # noqa: S101, PT018
 
         def reply(rcode: int) -> None:
@@ -170,7 +170,7 @@ class Misses:
     def _answer_secondary(self, packet: bytes, query: Query, asker: Asker) -> bytes | None:
         from rrdns.features.secondaries.requests import answer
 
-        found = answer(
+        response = answer(
             packet,
             query,
             self.snapshot,
@@ -179,32 +179,32 @@ class Misses:
             rotation=self._rotation,
             is_busy=self.is_busy(asker.client),
         )
-        self.is_signed = found.chain is not None
-        is_given = found.report is not None and found.report.result == "ok"
+        self.is_signed = response.chain is not None
+        is_given = response.report is not None and response.report.result == "ok"
         self.is_owed = self.is_signed or is_given
-        if found.notified is not None and self.on_notify is not None:
-            self.on_notify(found.notified, asker.client, found.ignored)
-        if found.rejected_key is not None:
-            self._refusals.log_update(query.name, asker.client, *found.rejected_key)
-        if found.update is not None:
-            self._later = partial(self._update, found, query, asker)
+        if response.notified is not None and self.on_notify is not None:
+            self.on_notify(response.notified, asker.client, response.ignored)
+        if response.rejected_key is not None:
+            self._refusals.log_update(query.name, asker.client, *response.rejected_key)
+        if response.update is not None:
+            self._later = partial(self._update, response, query, asker)
             return None
-        messages = self._messages(found, asker.client)
+        messages = self._messages(response, asker.client)
         first = next(messages)
         second = next(messages, None)
         if second is not None:
             self._rest = chain((second,), messages)
         return first
 
-    def _messages(self, found: "Answer", client: bytes) -> Iterator[bytes]:
+    def _messages(self, response: "Answer", client: bytes) -> Iterator[bytes]:
         """Yield an answer's messages, with TSIG if the query had it; then record the outcome."""
-        report, ended = found.report, False
+        report, ended = response.report, False
         try:
-            for message in found.messages:
-                if found.chain is None:
+            for message in response.messages:
+                if response.chain is None:
                     yield message
                 else:
-                    yield found.chain.sign(message, int(time.time()))
+                    yield response.chain.sign(message, int(time.time()))
             ended = True
         finally:
             if report is not None:

@@ -154,7 +154,7 @@ class Pages(Component):
         self._listening = Listener("http", self._bind, self._serve, self._loop_thread.run)
         self._host_name: HeloName | None = None
         self._named: Config | None = None
-        self._known: frozenset[str] = frozenset()
+        self._allowed_hosts: frozenset[str] = frozenset()
 
     async def start(self, stack: AsyncExitStack) -> None:
         """Start the HTTP listener, if `server.http` is set."""
@@ -192,9 +192,9 @@ class Pages(Component):
         """Return the names allowed in the Host header: the machine's and the configured ones."""
         config = self._publisher.config
         if config is not self._named:
-            self._named, self._known = config, frozenset(_names_of(config))
+            self._named, self._allowed_hosts = config, frozenset(_names_of(config))
         full = None if self._host_name is None else self._host_name.text
-        return self._known if full is None else self._known | {full}
+        return self._allowed_hosts if full is None else self._allowed_hosts | {full}
 
 
 def _names_of(config: Config) -> Iterator[str]:

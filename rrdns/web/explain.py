@@ -44,13 +44,13 @@ def explanation(view: View, name: str | None, rrtype: str | None) -> dict[str, A
         raise ValueError(
             "`name` and `type` are required, as in /api/v1/explain?name=mx1.example.com&type=A"
         )
-    found = explain(view.snapshot, absolute(name), type_number(rrtype))
-    if found.host is None:
-        return {**found.as_dict(), "text": found.lines()}
-    uses = _uses(view.config, {_place(one) for one in found.host.addresses})
-    document = found.as_dict()
+    explained = explain(view.snapshot, absolute(name), type_number(rrtype))
+    if explained.host is None:
+        return {**explained.as_dict(), "text": explained.lines()}
+    uses = _uses(view.config, {_place(one) for one in explained.host.addresses})
+    document = explained.as_dict()
     entries, held_out = [], exceptions(view).held_out
-    for reason, shown in zip(found.host.addresses, document["host"]["addresses"], strict=True):
+    for reason, shown in zip(explained.host.addresses, document["host"]["addresses"], strict=True):
         use = uses[_place(reason)]
         entry = node_entry(view, use)
         shown |= {key: entry[key] for key in _NODE_KEYS}
@@ -62,8 +62,8 @@ def explanation(view: View, name: str | None, rrtype: str | None) -> dict[str, A
             shown["held_out"] = {"until": held_until(view, use.target)}
             why += f"; {hold_text(shown['held_out'], view.unix_now)}"
         entries.append(replace(reason, why=why))
-    found = replace(found, host=replace(found.host, addresses=tuple(entries)))
-    return {**document, "text": found.lines()}
+    explained = replace(explained, host=replace(explained.host, addresses=tuple(entries)))
+    return {**document, "text": explained.lines()}
 
 
 def _place(reason: AddressReason) -> tuple[str, str, str]:
@@ -73,13 +73,13 @@ def _place(reason: AddressReason) -> tuple[str, str, str]:
 def _uses(
     config: Config, wanted: set[tuple[str, str, str]]
 ) -> dict[tuple[str, str, str], TargetUse]:
-    found: dict[tuple[str, str, str], TargetUse] = {}
+    uses_by_labels: dict[tuple[str, str, str], TargetUse] = {}
     for host in config.hosts():
         for member in host.members:
             place = (member.node, member.role, member.target.address)
             if place in wanted:
-                found[place] = TargetUse(member.node, member.role, member.target)
-    return found
+                uses_by_labels[place] = TargetUse(member.node, member.role, member.target)
+    return uses_by_labels
 
 
 def _live(use: TargetUse, node: dict[str, Any], unix_now: float) -> str:

@@ -22,7 +22,7 @@ Replies = list[tuple[Question, dict[str, bytes]]]
 @pytest.fixture(scope="module")
 def replies(tmp_path_factory: pytest.TempPathFactory) -> Replies:
     """Each server's reply to each query."""
-    found: Replies = []
+    replies: Replies = []
     with (
         servers(tmp_path_factory.mktemp("differential")) as ports,
         Client(ADDRESS, ports.rrdns) as rrdns,
@@ -36,8 +36,8 @@ def replies(tmp_path_factory: pytest.TempPathFactory) -> Replies:
             wires = {name: client.ask(packet, question.tcp) for name, client in clients.items()}
             # The reply must repeat the question in its original case (0x20; RFC 4343, section 4.1).
             assert packet[12:].startswith(_question_of(wires["rrdns"])), question
-            found.append((question, wires))
-    return found
+            replies.append((question, wires))
+    return replies
 
 
 def _question_of(wire: bytes) -> bytes:
@@ -71,10 +71,10 @@ def test_the_replies_are_the_same_but_for_the_rules(replies: Replies, server: st
         adjusted = theirs
         for rule in RULES:
             if adjusted != ours and server in rule.servers:
-                found = rule.adjust(question, ours, adjusted)
-                if found is not None and found != adjusted:
+                rewritten = rule.adjust(question, ours, adjusted)
+                if rewritten is not None and rewritten != adjusted:
                     used[rule.name] += 1
-                    adjusted = found
+                    adjusted = rewritten
         if adjusted != ours:
             differences.append(f"{question}\nrrdns: {ours}\n{server}: {theirs}\n")
     shown = "\n".join(differences[:_SHOWN])

@@ -82,17 +82,17 @@ def test_a_client_with_a_valid_cookie_is_not_limited(server: Victim) -> None:
         (reply,) = burst(
             asker, make_query("mx1.example.com.", "A", tail=opt(options=client_cookie)), 1
         )
-        known = make_query("mx1.example.com.", "A", tail=opt(options=reply[-28:]))
+        with_cookie = make_query("mx1.example.com.", "A", tail=opt(options=reply[-28:]))
         burst(asker, MX1, BURST)
         # Queries with a valid server cookie are exempt from rate limiting; a forged cookie is not.
-        assert whole(burst(asker, known, 500)) == 500
+        assert whole(burst(asker, with_cookie, 500)) == 500
         forged = make_query(
             "mx1.example.com.", "A", tail=opt(options=reply[-28:-1] + bytes([reply[-1] ^ 1]))
         )
         assert not whole(burst(asker, forged, 100))
         stranger = udp(server.port, "127.0.24.2")
     with stranger:
-        assert not whole(burst(stranger, known, 100))
+        assert not whole(burst(stranger, with_cookie, 100))
 
 
 def test_limits_can_be_turned_off_and_loopback_is_exempt(tmp_path: Path) -> None:

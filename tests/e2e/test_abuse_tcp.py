@@ -50,11 +50,11 @@ def many_descriptors(count: int) -> Iterator[None]:
 def opened(server: Victim, count: int, stack: ExitStack) -> list[socket.socket]:
     """Open `count` connections; return when the server has accepted them all."""
     before = server.metric("rrdns_tcp_connections")
-    found = [stack.enter_context(server.connect()) for _ in range(count)]
+    connections = [stack.enter_context(server.connect()) for _ in range(count)]
     wait_until(
         lambda: server.metric("rrdns_tcp_connections") == before + count, 20, "the connections"
     )
-    return found
+    return connections
 
 
 def ended(idle: list[socket.socket]) -> list[int]:
@@ -62,8 +62,8 @@ def ended(idle: list[socket.socket]) -> list[int]:
     waiting = select.poll()
     for connection in idle:
         waiting.register(connection, select.POLLIN)
-    found = {descriptor for descriptor, _ in waiting.poll(0)}
-    return [place for place, each in enumerate(idle) if each.fileno() in found]
+    ready = {descriptor for descriptor, _ in waiting.poll(0)}
+    return [place for place, each in enumerate(idle) if each.fileno() in ready]
 
 
 def answered(connection: socket.socket) -> bool:

@@ -86,8 +86,8 @@ def _run(*command, **env):
 
 def _names(path):
     certificate = x509.load_pem_x509_certificate(path.read_bytes())
-    found = certificate.extensions.get_extension_for_class(x509.SubjectAlternativeName)
-    return set(found.value.get_values_for_type(x509.DNSName))
+    alternative_names = certificate.extensions.get_extension_for_class(x509.SubjectAlternativeName)
+    return set(alternative_names.value.get_values_for_type(x509.DNSName))
 
 
 def test_lego_gets_a_certificate(servers, authority, tmp_path):
@@ -143,13 +143,13 @@ def test_nsupdate_and_the_command_reach_both_servers(servers, tmp_path):
             check=False,
         ).stderr
 
-    def found():
+    def handshake():
         return [set(dig("_acme-challenge.mx1.example.com", "TXT").values) for dig in digs]
 
     assert update('add _acme-challenge.mx1.example.com. 60 in txt "one"') == ""
     assert "REFUSED" in update("delete mx1.example.com A")
     done = rrdns("acme", "-c", str(paths[1]), "mx1.example.com", "two")
     assert done.returncode == 0, done.stderr
-    assert found() == [{'"one"', '"two"'}] * 2
+    assert handshake() == [{'"one"', '"two"'}] * 2
     assert update("delete _acme-challenge.mx1.example.com. txt") == ""
-    assert found() == [set()] * 2
+    assert handshake() == [set()] * 2

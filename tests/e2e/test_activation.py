@@ -35,7 +35,7 @@ def held(port: int, address: str = "127.0.0.1", *, v6_only: bool = True) -> Iter
     """Hold a UDP and a TCP socket, as systemd does for its socket unit."""
     family = socket.AF_INET6 if ":" in address else socket.AF_INET
     with ExitStack() as stack:
-        found = []
+        listeners = []
         for kind in (socket.SOCK_DGRAM, socket.SOCK_STREAM):
             sock = stack.enter_context(socket.socket(family, kind))
             if family == socket.AF_INET6:
@@ -46,8 +46,8 @@ def held(port: int, address: str = "127.0.0.1", *, v6_only: bool = True) -> Iter
             elif os.getuid() == 0:
                 sock.setsockopt(socket.SOL_SOCKET, SO_RCVBUFFORCE, RECEIVE_BUFFER_BYTES)
             os.set_inheritable(sock.fileno(), True)
-            found.append(sock.fileno())
-        yield found
+            listeners.append(sock.fileno())
+        yield listeners
 
 
 Passing = Callable[[Sequence[int], Path], Background]
@@ -116,10 +116,10 @@ def test_a_restart_under_2000_queries_a_second_loses_none(
                     server.wait_for_output("ready listen=")
                     # Retry, because this query may be queued behind thousands from the load
                     # generator.
-                    found = wait_until(
+                    addresses = wait_until(
                         lambda: dig("mx1.example.com", "A", check=False).values, 20, "an answer"
                     )
-                    assert set(found) == {"127.0.28.1"}
+                    assert set(addresses) == {"127.0.28.1"}
                 has_outlived = load.process.poll() is None
                 assert load.wait(seconds + 40) == 0
             if has_outlived:

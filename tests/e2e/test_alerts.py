@@ -76,9 +76,11 @@ def test_a_failed_node_and_a_blind_server_alert_once_each(tmp_path: Path) -> Non
         ) as filters,
     ):
 
-        def told(count: int) -> EmailMessage:
+        def nth_mail(count: int) -> EmailMessage:
             mails = wait_until(
-                lambda: found if len(found := box.mails()) >= count else None, 60, f"mail {count}"
+                lambda: received if len(received := box.mails()) >= count else None,
+                60,
+                f"mail {count}",
             )
             assert len(mails) == count, [mail["Subject"] for mail in mails]
             return mails[-1]
@@ -87,7 +89,7 @@ def test_a_failed_node_and_a_blind_server_alert_once_each(tmp_path: Path) -> Non
             server.wait_for_output("ready listen=")
             assert check()[0] == 0
             filters["filter2"].kill()
-            mail = told(1)
+            mail = nth_mail(1)
             assert mail["To"] == RECIPIENT
             assert mail["Subject"] == (f"ns1: filter2/primary (10.25.0.2) takes no mail. {FLOW}")
             assert "why: unreachable: connection refused or no route" in mail.get_content()
@@ -100,14 +102,16 @@ def test_a_failed_node_and_a_blind_server_alert_once_each(tmp_path: Path) -> Non
         with background(inside.command(*command), tmp_path / "2.log", box.environment) as server:
             server.wait_for_output("ready listen=")
             inside.run("nft", "-f", "-", stdin=BLOCK)
-            mail = told(2)
+            mail = nth_mail(2)
             assert str(mail["Subject"]).startswith("ns1: Cannot tell whether mail flows")
             assert "this machine's own firewall" in mail.get_content()
             code, line = check()
             assert code == 2
             assert "this machine's own firewall" in line
             inside.run("nft", "delete", "table", "inet", "outgoing")
-            assert str(told(3)["Subject"]).startswith("ns1: resolved: ns1 cannot check any node")
+            assert str(nth_mail(3)["Subject"]).startswith(
+                "ns1: resolved: ns1 cannot check any node"
+            )
 
 
 @pytest.mark.slow
@@ -196,8 +200,8 @@ async def test_a_message_is_like_one_of_alertmanagers(tmp_path: Path) -> None:
     program = require_program("prometheus-alertmanager")
     conditions = Conditions()
     view = replace(cluster(), name="ns1")
-    found = conditions.evaluate(view, []).values
-    key = next(key for key in found if key[0] == "RrdnsNodeDown")
+    values = conditions.evaluate(view, []).values
+    key = next(key for key in values if key[0] == "RrdnsNodeDown")
     ours = conditions.message(view, [Alert(key, 0.0, time.time())], "1")
     came: asyncio.Queue[Any] = asyncio.Queue()
 

@@ -69,12 +69,12 @@ def test_each_fault_is_found_and_nothing_else(internet: AuditedInternet, tmp_pat
     done = _audit(internet, tmp_path, "--json", "--recheck", "8")
     assert done.returncode == 1, done.stderr
     document = json.loads(done.stdout)
-    found = {
+    codes_by_domain = {
         each["domain"]: {finding["code"] for finding in each["findings"]}
         for each in document["domains"]
     }
-    assert {name: codes for name, codes in found.items() if codes != EXPECTED[name]} == {}
-    assert list(found) == list(EXPECTED)
+    assert {name: codes for name, codes in codes_by_domain.items() if codes != EXPECTED[name]} == {}
+    assert list(codes_by_domain) == list(EXPECTED)
     assert sum(document["summary"].values()) == sum(map(len, EXPECTED.values()))
 
 

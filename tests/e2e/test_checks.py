@@ -38,8 +38,8 @@ NODES: dict[str, tuple[Any, str, tuple[str, str | None, int | None, str | None]]
 }  # fmt: skip
 
 
-Told = dict[str, tuple[str, str | None, int | None, str | None]]
-TOLD: Told = {name: told for name, (_, _, told) in NODES.items()}
+Outcomes = dict[str, tuple[str, str | None, int | None, str | None]]
+OUTCOMES: Outcomes = {name: outcome for name, (_, _, outcome) in NODES.items()}
 
 
 def written(path: Path, port: int, http: int, ports: Mapping[str, int]) -> None:
@@ -70,12 +70,12 @@ nodes:
 {hosts}""")
 
 
-def told_by_status(http: int) -> Told:
+def told_by_status(http: int) -> Outcomes:
     nodes = json.loads(fetch(f"http://127.0.0.1:{http}/api/v1/status"))["nodes"]
-    found = {node["node"]: node["last"] for node in nodes if node["last"] is not None}
+    last_results = {node["node"]: node["last"] for node in nodes if node["last"] is not None}
     return {
         name: (last["result"], last["phase"], last["code"], last["text"])
-        for name, last in found.items()
+        for name, last in last_results.items()
     }
 
 
@@ -83,11 +83,11 @@ def told_by_metrics(page: str) -> dict[str, str]:
     """Return the reason of each node for which failures were counted, or ok."""
     success = r'^rrdns_probe_success\{.*node="(\w+)".*\} 1\.0$'
     failures = r'^rrdns_probe_failures_total\{.*node="(\w+)".*reason="(\w+)".*\} [1-9].*$'
-    told = dict.fromkeys(re.findall(success, page, re.MULTILINE), "ok")
-    return told | dict(re.findall(failures, page, re.MULTILINE))
+    outcomes = dict.fromkeys(re.findall(success, page, re.MULTILINE), "ok")
+    return outcomes | dict(re.findall(failures, page, re.MULTILINE))
 
 
-def told_by_log(log: str, ports: Mapping[str, int]) -> Told:
+def told_by_log(log: str, ports: Mapping[str, int]) -> Outcomes:
     """Return each node's check result as logged with its state change."""
     by_port = {port: name for name, port in ports.items()}
     changes = re.findall(
@@ -112,8 +112,8 @@ def test_reasons(tmp_path: Path) -> None:
         http = free_port()
         written(path, free_port(), http, ports)
         with serving(path, env={"SSL_CERT_FILE": trusted(tmp_path)}) as server:
-            wait_until(lambda: told_by_status(http) == TOLD, 20, "the reasons in the status")
-            reasons = {name: told[0] for name, told in TOLD.items()}
+            wait_until(lambda: told_by_status(http) == OUTCOMES, 20, "the reasons in the status")
+            reasons = {name: outcome[0] for name, outcome in OUTCOMES.items()}
             wait_until(
                 lambda: told_by_metrics(fetch(f"http://127.0.0.1:{http}/metrics")) == reasons,
                 20,
@@ -121,7 +121,7 @@ def test_reasons(tmp_path: Path) -> None:
             )
             page = fetch(f"http://127.0.0.1:{http}/metrics")
             wait_until(
-                lambda: told_by_log(server.output, ports) == TOLD, 20, "the reasons in the log"
+                lambda: told_by_log(server.output, ports) == OUTCOMES, 20, "the reasons in the log"
             )
             good = peers["good"]
             wait_until(lambda: len(good.came_at) >= 9, 30, "nine probes of one node")

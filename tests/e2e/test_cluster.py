@@ -31,7 +31,7 @@ BUSY_NODE = str(Path(__file__).parents[1] / "support/smtp/busy.py")
 
 
 @pytest.fixture(scope="module")
-def made(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
+def lab(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
     # The long run (`make cuts`) uses the default check intervals, as operators do.
     with cluster(
         tmp_path_factory.mktemp("cluster"), "damping: false" if SECONDS else HEALTH
@@ -39,110 +39,110 @@ def made(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
         yield running
 
 
-def test_a_dead_node_is_out_everywhere(made: Cluster) -> None:
-    made.nodes["server1"].kill()
-    made.wait_until_all(server1=False)
-    made.start_node("server1")
-    made.wait_until_all()
+def test_a_dead_node_is_out_everywhere(lab: Cluster) -> None:
+    lab.nodes["server1"].kill()
+    lab.wait_until_all(server1=False)
+    lab.start_node("server1")
+    lab.wait_until_all()
 
 
 @pytest.mark.slow
-def test_a_node_unreachable_for_a_majority_is_removed_everywhere(made: Cluster) -> None:
-    made.cut([NODES["server1"]], [MEMBERS["ns1"], MEMBERS["ns2"]])
-    made.wait_until_all(server1=False)
+def test_a_node_unreachable_for_a_majority_is_removed_everywhere(lab: Cluster) -> None:
+    lab.cut([NODES["server1"]], [MEMBERS["ns1"], MEMBERS["ns2"]])
+    lab.wait_until_all(server1=False)
     (votes,) = (
-        node["votes"] for node in made.members["ns3"].status()["nodes"] if node["node"] == "server1"
+        node["votes"] for node in lab.members["ns3"].status()["nodes"] if node["node"] == "server1"
     )
     assert votes == {"ns1": "down", "ns2": "down", "ns3": "up"}
-    made.mend()
-    made.wait_until_all()
+    lab.mend()
+    lab.wait_until_all()
 
 
 @pytest.mark.slow
-def test_a_node_that_is_busy_for_a_moment_stays_in(made: Cluster) -> None:
+def test_a_node_that_is_busy_for_a_moment_stays_in(lab: Cluster) -> None:
     """One failed check makes the other servers check at once, so they also find the node busy."""
-    made.nodes["server3"].kill()
-    busy, place = made.directory / "busy", f"{NODES['server3']}:25"
-    command = made.machines["nodes"].command(sys.executable, BUSY_NODE, place, str(busy))
+    lab.nodes["server3"].kill()
+    busy, place = lab.directory / "busy", f"{NODES['server3']}:25"
+    command = lab.machines["nodes"].command(sys.executable, BUSY_NODE, place, str(busy))
     with ExitStack() as stack:
-        stack.callback(made.start_node, "server3")
-        node = stack.enter_context(background(command, made.directory / "busy.log"))
+        stack.callback(lab.start_node, "server3")
+        node = stack.enter_context(background(command, lab.directory / "busy.log"))
         # Wait until each server has checked the replacement node; each saw at most one failure of
         # the killed one.
         wait_until(lambda: node.output.count("served") == 3, 60, "all servers saw it well")
-        made.wait_until_well()
+        lab.wait_until_well()
         seen = [
-            stack.enter_context(watching(made.machines[name], address, HOST, 0.02))
+            stack.enter_context(watching(lab.machines[name], address, HOST, 0.02))
             for name, address in MEMBERS.items()
         ]
         busy.touch()
         wait_until(lambda: node.output.count("busy") == 3, 60, "all servers saw it busy")
-        made.wait_until_well()
+        lab.wait_until_well()
         assert [_outs(one) for one in seen] == [0, 0, 0]
-    made.wait_until_well()
+    lab.wait_until_well()
 
 
 # --- operator overrides ---------------------------------------------------------------------------
 
 
-def _order(made: Cluster, member: str, state: str, **more: Any) -> dict[str, Any]:
-    return made.members[member].put("server2", state, **more)
+def _order(lab: Cluster, member: str, state: str, **more: Any) -> dict[str, Any]:
+    return lab.members[member].put("server2", state, **more)
 
 
-def test_an_override_holds_everywhere_until_it_ends_or_is_lifted(made: Cluster) -> None:
-    assert not _order(made, "ns2", "down", reason="new disks", **{"for": "1h"})["warnings"]
-    made.wait_until_all(server2=False)
-    (held,) = made.members["ns1"].overrides().values()
+def test_an_override_holds_everywhere_until_it_ends_or_is_lifted(lab: Cluster) -> None:
+    assert not _order(lab, "ns2", "down", reason="new disks", **{"for": "1h"})["warnings"]
+    lab.wait_until_all(server2=False)
+    (held,) = lab.members["ns1"].overrides().values()
     assert held["reason"] == "new disks"
     assert 3000 < held["until"] - held["since"] <= 3600
-    _order(made, "ns3", "auto")
-    made.wait_until_all()
-    _order(made, "ns1", "down", **{"for": "2s"})
-    made.wait_until_all(server2=False)
-    made.wait_until_all()
+    _order(lab, "ns3", "auto")
+    lab.wait_until_all()
+    _order(lab, "ns1", "down", **{"for": "2s"})
+    lab.wait_until_all(server2=False)
+    lab.wait_until_all()
 
 
 @pytest.mark.slow
-def test_of_two_overrides_at_once_all_follow_one(made: Cluster) -> None:
+def test_of_two_overrides_at_once_all_follow_one(lab: Cluster) -> None:
     with ThreadPoolExecutor(2) as together:
-        list(together.map(lambda one: _order(made, *one), (("ns1", "down"), ("ns2", "up"))))
+        list(together.map(lambda one: _order(lab, *one), (("ns1", "down"), ("ns2", "up"))))
 
     def held() -> set[str]:
-        found = [control.overrides().get("server2") for control in made.members.values()]
-        return {str(one and one["state"]) for one in found}
+        overrides = [control.overrides().get("server2") for control in lab.members.values()]
+        return {str(one and one["state"]) for one in overrides}
 
     wait_until(lambda: held() in ({"down"}, {"up"}), 60, "one order")
-    _order(made, "ns3", "auto")
+    _order(lab, "ns3", "auto")
     wait_until(lambda: held() == {"None"}, 60, "no order")
-    made.wait_until_all()
+    lab.wait_until_all()
 
 
 # --- etcd failures --------------------------------------------------------------------------------
 
 
 @pytest.mark.slow
-def test_a_lost_leader_of_etcd_is_replaced(made: Cluster) -> None:
-    lost = made.etcds.running[made.etcds.leader()]
+def test_a_lost_leader_of_etcd_is_replaced(lab: Cluster) -> None:
+    lost = lab.etcds.running[lab.etcds.leader()]
     lost.send(signal.SIGSTOP)
     try:
-        wait_until(lambda: not _order(made, "ns1", "down")["warnings"], 90, "an order in etcd")
-        made.wait_until_all(server2=False)
+        wait_until(lambda: not _order(lab, "ns1", "down")["warnings"], 90, "an order in etcd")
+        lab.wait_until_all(server2=False)
     finally:
         lost.send(signal.SIGCONT)
-    wait_until(lambda: not _order(made, "ns1", "auto")["warnings"], 90, "its end in etcd")
-    made.wait_until_all()
+    wait_until(lambda: not _order(lab, "ns1", "auto")["warnings"], 90, "its end in etcd")
+    lab.wait_until_all()
 
 
 @pytest.mark.slow
-def test_no_answer_waits_for_etcd(made: Cluster) -> None:
-    etcds = made.etcds.running.values()
+def test_no_answer_waits_for_etcd(lab: Cluster) -> None:
+    etcds = lab.etcds.running.values()
 
     def hold(number: signal.Signals, seconds: float) -> None:
         for one in etcds:
             one.send(number)
         time.sleep(seconds)
 
-    with watching(made.machines["ns1"], MEMBERS["ns1"], HOST, 0.005) as seen:
+    with watching(lab.machines["ns1"], MEMBERS["ns1"], HOST, 0.005) as seen:
         try:
             hold(signal.SIGSTOP, 3.0)
             # Simulate a slow etcd by letting it run for only a tenth of the time.
@@ -153,32 +153,32 @@ def test_no_answer_waits_for_etcd(made: Cluster) -> None:
             hold(signal.SIGCONT, 0.0)
     assert _lost(seen) < 0.01
     assert _outs(seen) == 0
-    _tell(made, "etcd is stopped and slow", {"ns1": seen})
-    made.wait_until_well()
+    _tell(lab, "etcd is stopped and slow", {"ns1": seen})
+    lab.wait_until_well()
 
 
 @pytest.mark.slow
-def test_without_etcd_each_goes_on_alone_also_after_a_restart(made: Cluster) -> None:
-    for one in made.etcds.running.values():
+def test_without_etcd_each_goes_on_alone_also_after_a_restart(lab: Cluster) -> None:
+    for one in lab.etcds.running.values():
         one.send(signal.SIGSTOP)
     try:
-        wait_until(lambda: made.cluster("ns1")["alone"], 60, "ns1 is alone")
-        assert made.members["ns1"].code("/healthz") == 200
-        done = _order(made, "ns1", "down")
+        wait_until(lambda: lab.cluster("ns1")["alone"], 60, "ns1 is alone")
+        assert lab.members["ns1"].code("/healthz") == 200
+        done = _order(lab, "ns1", "down")
         assert "get the override once it can be written to etcd" in done["warnings"][0]
-        shown = rrdns("status", "-c", str(made.path("ns1"))).stdout
+        shown = rrdns("status", "-c", str(lab.path("ns1"))).stdout
         assert "cluster: this server is alone: etcd does not accept its votes" in shown
-        made.stop()
-        made.start()
-        assert list(made.members["ns1"].overrides()) == ["server2"]
-        assert not made.members["ns2"].overrides()
+        lab.stop()
+        lab.start()
+        assert list(lab.members["ns1"].overrides()) == ["server2"]
+        assert not lab.members["ns2"].overrides()
     finally:
-        for one in made.etcds.running.values():
+        for one in lab.etcds.running.values():
             one.send(signal.SIGCONT)
-    made.wait_until_all(server2=False)
-    _order(made, "ns3", "auto")
-    made.wait_until_all()
-    made.wait_until_well()
+    lab.wait_until_all(server2=False)
+    _order(lab, "ns3", "auto")
+    lab.wait_until_all()
+    lab.wait_until_well()
 
 
 # --- network partitions ---------------------------------------------------------------------------
@@ -216,22 +216,22 @@ def _cuts() -> Iterator[Cut]:
 
 @pytest.mark.timeout(SECONDS + 300)
 @pytest.mark.slow
-def test_no_cut_takes_a_node_out_that_a_majority_reaches(made: Cluster) -> None:
+def test_no_cut_takes_a_node_out_that_a_majority_reaches(lab: Cluster) -> None:
     with ExitStack() as stack:
         seen = {
-            name: stack.enter_context(watching(made.machines[name], address, HOST, 0.1))
+            name: stack.enter_context(watching(lab.machines[name], address, HOST, 0.1))
             for name, address in MEMBERS.items()
         }
         for number, cut in enumerate(_cuts(), 1):
             own = [MEMBERS[cut.member]]
             if "in" in cut.ways:
-                made.cut(cut.others, own)
+                lab.cut(cut.others, own)
             if "out" in cut.ways:
-                made.cut(own, cut.others)
+                lab.cut(own, cut.others)
             time.sleep(cut.seconds)
-            made.mend()
-            made.wait_until_well()
-            _tell(made, f"{number}: {cut}", seen)
+            lab.mend()
+            lab.wait_until_well()
+            _tell(lab, f"{number}: {cut}", seen)
     assert {name: _outs(one) for name, one in seen.items()} == dict.fromkeys(MEMBERS, 0)
     assert max(map(_lost, seen.values())) < 0.01
 
@@ -246,7 +246,7 @@ def _lost(seen: AnswersSeen) -> float:
     return seen.unanswered / seen.asked
 
 
-def _tell(made: Cluster, what: str, seen: Mapping[str, AnswersSeen]) -> None:
+def _tell(lab: Cluster, what: str, seen: Mapping[str, AnswersSeen]) -> None:
     """Print progress statistics, but only in a long run (`make cuts`)."""
     if not SECONDS:
         return
@@ -288,16 +288,16 @@ def test_a_flapping_node_is_held_out_everywhere_but_not_by_one_member(tmp_path: 
 
 
 @pytest.mark.slow
-def test_of_three_drains_at_once_one_is_refused(made: Cluster) -> None:
+def test_of_three_drains_at_once_one_is_refused(lab: Cluster) -> None:
     def node(member: str, *words: str) -> int:
-        return rrdns("-c", str(made.path(member)), "node", *words).returncode
+        return rrdns("-c", str(lab.path(member)), "node", *words).returncode
 
-    made.wait_until_well()
+    lab.wait_until_well()
     with ThreadPoolExecutor() as pool:
         codes = dict(zip(NODES, pool.map(node, MEMBERS, ["drain"] * 3, NODES), strict=True))
     assert sorted(codes.values()) == [0, 0, 1]
     drained = {name for name, code in codes.items() if code == 0}
-    for member in made.members.values():
+    for member in lab.members.values():
         assert {each["node"] for each in member.status()["overrides"]} == drained
     assert node("ns2", "undrain", "server*", "--wait") == 0
-    made.wait_until_all()
+    lab.wait_until_all()

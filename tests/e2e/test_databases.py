@@ -66,25 +66,25 @@ PANELS = [
 
 
 @pytest.fixture(scope="module", params=["postgresql", "mariadb"])
-def made(request: pytest.FixtureRequest) -> Iterator[Database]:
+def shared_database(request: pytest.FixtureRequest) -> Iterator[Database]:
     """A database shared by several tests, because setting one up is slow."""
-    with database(request.param) as found:
-        yield found
+    with database(request.param) as server:
+        yield server
 
 
 @pytest.fixture
-def running(made: Database) -> Database:
+def running(shared_database: Database) -> Database:
     """The shared database, started."""
-    if made.program is None:
-        made.start()
-    return made
+    if shared_database.program is None:
+        shared_database.start()
+    return shared_database
 
 
 @pytest.fixture
-def panel(made: Database) -> Database:
+def panel(shared_database: Database) -> Database:
     """The shared database, stopped, in the role of a hosting panel's database."""
-    made.stop()
-    return made
+    shared_database.stop()
+    return shared_database
 
 
 def _configure(path: Path, panel: Database) -> Control:
@@ -126,8 +126,8 @@ def test_the_whole_life_of_a_panels_database(path: Path, port: int, panel: Datab
         return sorted(dig(domain, "MX").values)
 
     def source() -> dict[str, object]:
-        (found,) = (each for each in control.status()["sources"] if "://" in each["source"])
-        return dict(found)
+        (listed_source,) = (each for each in control.status()["sources"] if "://" in each["source"])
+        return dict(listed_source)
 
     def until_answered(domain: str, wanted: list[str]) -> None:
         wait_until(lambda: mx(domain) == wanted, SECONDS, f"{domain}: {wanted}")
@@ -178,11 +178,11 @@ def test_the_whole_life_of_a_panels_database(path: Path, port: int, panel: Datab
         assert done.returncode == 0, done.stderr
         until_answered("customer1.test", [])
         assert mx("customer.test") == ours
-        told = (
+        shown = (
             output + server.output + str(control.status()) + rrdns("-c", str(path), "status").stdout
         )
         words = Path(f"/proc/{server.pid}/cmdline").read_text()
-    assert PASSWORD not in told + words
+    assert PASSWORD not in shown + words
 
 
 def test_a_wrong_password_is_reported_without_it(path: Path, running: Database) -> None:
@@ -212,11 +212,11 @@ async def test_rows_are_read_as_they_are(running: Database, tmp_path: Path) -> N
         settings = SqlQuery(url=running.url, password_file=str(tmp_path / "password"), query=query)
         texts = await SqlFetcher(settings).fetch()
         assert texts is not None
-        found = {profile: text.decode().splitlines() for profile, text in texts.items()}
+        lists = {profile: text.decode().splitlines() for profile, text in texts.items()}
         assert {
-            profile: [line.strip() for line in lines] for profile, lines in found.items()
+            profile: [line.strip() for line in lines] for profile, lines in lists.items()
         } == wanted, query
-        assert list(found) == list(wanted), query
+        assert list(lists) == list(wanted), query
     settings = SqlQuery(
         url=running.url, password_file=str(tmp_path / "password"), query="select name from nowhere"
     )
@@ -229,7 +229,7 @@ async def test_rows_are_read_as_they_are(running: Database, tmp_path: Path) -> N
     assert str(again.value) == str(caught.value)
 
 
-@pytest.mark.parametrize("made", ["postgresql"], indirect=True)
+@pytest.mark.parametrize("shared_database", ["postgresql"], indirect=True)
 async def test_changed_names_are_notified_and_fetched(
     running: Database, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -245,20 +245,20 @@ async def test_changed_names_are_notified_and_fetched(
             listen="rrdns_domains",
         )
     )
-    told: list[tuple[str, ...]] = []
-    listening = asyncio.create_task(fetcher.listen(lambda *names: told.append(names)))
+    notifications: list[tuple[str, ...]] = []
+    listening = asyncio.create_task(fetcher.listen(lambda *names: notifications.append(names)))
     try:
-        await until(lambda: told == [()], "the connection")
+        await until(lambda: notifications == [()], "the connection")
         running.execute(
             "insert into domains values ('new.test', 'parked'), ('skipped.test', null)",
             "update domains set name = 'moved.test' where name = 'customer1.test'",
             "delete from domains where name = 'customer2.test'",
             "notify rrdns_domains, 'anything'",
         )
-        await until(lambda: len(told) == 6, "the messages")
+        await until(lambda: len(notifications) == 6, "the messages")
     finally:
         listening.cancel()
-    assert told[1:] == [
+    assert notifications[1:] == [
         ("new.test",), ("skipped.test",), (), (), ()
     ]  # fmt: skip
     there = await fetcher.fetch_some(["new.test", "moved.test"])
@@ -286,5 +286,5 @@ async def test_the_documentations_queries_find_a_panels_domains(
         if running.url.startswith(kind):
             running.execute(*tables.split(";"), *rows.split(";"))
             settings = {**queries[name], "url": running.url}
-            found = await listed(tmp_path, {"sql": settings})
-            assert sorted(found) == ["alias.test", "one.test"], (name, kind)
+            lists = await listed(tmp_path, {"sql": settings})
+            assert sorted(lists) == ["alias.test", "one.test"], (name, kind)

@@ -21,10 +21,10 @@ ONE = {None: b"one.test"}
 
 @pytest.fixture(scope="module", params=["postgresql", "mariadb", "mysql"])
 def running(request: pytest.FixtureRequest) -> Iterator[Database]:
-    with database(request.param) as made:
-        made.start()
-        made.execute(TABLE)
-        yield made
+    with database(request.param) as server:
+        server.start()
+        server.execute(TABLE)
+        yield server
 
 
 def _fetcher(url: str, query: str = "select 'one.test'") -> SqlFetcher:

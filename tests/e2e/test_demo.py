@@ -91,18 +91,18 @@ def test_breaking_a_demo_filter_changes_the_answers(demo: Demo, option: str, rea
 
 @pytest.mark.slow
 def test_the_demos_configuration_serves_the_other_verbs(demo: Demo) -> None:
-    found = re.search(r"-c (\S+)", demo.program.output)
-    assert found is not None
+    match = re.search(r"-c (\S+)", demo.program.output)
+    assert match is not None
     rrdns = str(ROOT / ".venv/bin/rrdns")
-    status = json.loads(demo.inside.run(rrdns, "status", "--json", "-c", found[1]))
+    status = json.loads(demo.inside.run(rrdns, "status", "--json", "-c", match[1]))
     assert status["ready"]
     assert {node["state"] for node in status["nodes"]} == {"up"}
-    assert "server1" in demo.inside.run(rrdns, "probe", "server1", "-c", found[1])
-    assert "customer.test" in demo.inside.run(rrdns, "records", "customer.test", "-c", found[1])
+    assert "server1" in demo.inside.run(rrdns, "probe", "server1", "-c", match[1])
+    assert "customer.test" in demo.inside.run(rrdns, "records", "customer.test", "-c", match[1])
     assert "127.0.1.1" in demo.inside.run(
-        rrdns, "explain", "--offline", "mx1.example.com", "A", "-c", found[1]
+        rrdns, "explain", "--offline", "mx1.example.com", "A", "-c", match[1]
     )
-    assert demo.inside.run(rrdns, "reload", "-c", found[1])
+    assert demo.inside.run(rrdns, "reload", "-c", match[1])
 
 
 def _console(text: str) -> Iterator[tuple[str, list[str]]]:

@@ -24,9 +24,9 @@ class Demo(NamedTuple):
 
     @property
     def configuration(self) -> str:
-        found = re.search(r"status -c (\S+)", self.advice)
-        assert found is not None
-        return found[1]
+        match = re.search(r"status -c (\S+)", self.advice)
+        assert match is not None
+        return match[1]
 
     @property
     def node_pids(self) -> list[int]:
@@ -80,10 +80,10 @@ def _runs(pid: int) -> bool:
 def _run_printed(demo: Demo, node: str, order: str) -> None:
     """Run the command that the demo printed to stop or start a node."""
     (line,) = [line for line in demo.advice.splitlines() if line.strip().startswith(node)]
-    found = re.search(rf"{order}: (kill -\S+ \d+)", line)
-    assert found is not None
+    match = re.search(rf"{order}: (kill -\S+ \d+)", line)
+    assert match is not None
     # Run the command in a shell, as a user would: a minimal system has `kill` only as a builtin.
-    subprocess.run(["sh", "-c", found[1]], check=True, timeout=60)
+    subprocess.run(["sh", "-c", match[1]], check=True, timeout=60)
 
 
 def test_its_configuration_is_sound_its_commands_work_and_nothing_of_it_stays(

@@ -43,18 +43,18 @@ SERVED = re.compile(r"rrdns (?:node|status|reload|explain (?!--offline))|curl|di
 
 @pytest.fixture(scope="module")
 def operators_machine(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Machine]:
-    with machine(tmp_path_factory.mktemp("machine")) as made:
-        yield made
+    with machine(tmp_path_factory.mktemp("machine")) as installed:
+        yield installed
 
 
 def stable(lines: list[str]) -> list[str]:
     """Return the lines with varying parts replaced, sorted because answers rotate."""
-    found = []
+    commands = []
     for line in lines:
         for pattern, word in VOLATILE.items():
             line = re.sub(pattern, word, line)
-        found.append(" ".join(line.split()))
-    return sorted(filter(None, found))
+        commands.append(" ".join(line.split()))
+    return sorted(filter(None, commands))
 
 
 @pytest.mark.parametrize("page", RUN, ids=lambda page: page.name)
@@ -97,7 +97,7 @@ def test_the_steps_of_an_installation(operators_machine: Machine, tmp_path: Path
 def _show(there: Machine, block: Fence, command: str, shown: list[str]) -> None:
     end = time.monotonic() + (DEADLINE_SECONDS if LOOKING.match(command) else 0)
     while True:
-        found = stable(there.run(command).stdout.splitlines())
-        if found == stable(shown) or time.monotonic() > end:
+        printed = stable(there.run(command).stdout.splitlines())
+        if printed == stable(shown) or time.monotonic() > end:
             break
-    assert found == stable(shown), f"{block}: {command}"
+    assert printed == stable(shown), f"{block}: {command}"

@@ -132,9 +132,9 @@ def test_the_examples_for_panels_work_as_documented(
     done = subprocess.run(command, env=env, capture_output=True, text=True, timeout=60)
     assert done.returncode == 0, done.stderr + done.stdout
     # customer.test is also in the configuration, so it remains after the API deletes it.
-    _, found = panel.request("GET", "/api/v1/domains/customer.test")
+    _, document = panel.request("GET", "/api/v1/domains/customer.test")
     removed = "DELETE" in block.text
-    assert found["sources"] == (["configuration"] if removed else ["configuration", "api"])
+    assert document["sources"] == (["configuration"] if removed else ["configuration", "api"])
 
 
 async def test_the_programs_of_the_documentation_list_their_domains(tmp_path: Path) -> None:
@@ -176,13 +176,13 @@ def test_a_list_that_an_export_emptied_is_held_back(path: Path, port: int) -> No
     with serving(path):
         # An invalid line does not block the others, and is reported with its line number.
         listed.write_text(f"{full}not a domain\nnew.test\n")
-        assert f"{listed}:101:1: " in (told := said("reload"))
-        assert told.startswith("1 ")
+        assert f"{listed}:101:1: " in (output := said("reload"))
+        assert output.startswith("1 ")
         assert dig.addresses("new.test", "MX")
         listed.write_text("")
-        told = said("reload")
-        assert told.startswith("1 ")
-        assert "held back: all 101 domains are gone" in told
+        output = said("reload")
+        assert output.startswith("1 ")
+        assert "held back: all 101 domains are gone" in output
         assert dig.addresses("customer1.test", "MX")
     # The emptied list is also held back at start-up, and when its file is missing.
     with serving(path) as server:

@@ -104,11 +104,13 @@ def seconds(
     """Wait until all failing addresses have changed; return their delays by kind of failure."""
     after = seen.back_after if present else seen.gone_after
 
-    def found() -> dict[str, float | None]:
+    def last_reasons() -> dict[str, float | None]:
         return {node.name: after(node.fails, times[node.name]) for node in NODES}
 
-    wait_until(lambda: None not in found().values(), limit, f"{'back' if present else 'out'}")
-    taken = found()
+    wait_until(
+        lambda: None not in last_reasons().values(), limit, f"{'back' if present else 'out'}"
+    )
+    taken = last_reasons()
     by_kind: dict[str, list[float]] = {}
     for node in NODES:
         by_kind.setdefault(node.kind, []).append(taken[node.name] or 0.0)
@@ -116,10 +118,10 @@ def seconds(
 
 
 def show(what: str, taken: dict[str, list[float]]) -> None:
-    for kind, found in taken.items():
+    for kind, seconds in taken.items():
         print(  # noqa: T201
-            f"{what} {kind}: n={len(found)} min={min(found):.2f}"
-            f" median={statistics.median(found):.2f} max={max(found):.2f} s"
+            f"{what} {kind}: n={len(seconds)} min={min(seconds):.2f}"
+            f" median={statistics.median(seconds):.2f} max={max(seconds):.2f} s"
         )
 
 

@@ -152,9 +152,9 @@ def test_a_file_that_hangs_costs_one_reload(path: Path, port: int) -> None:
     with serving(path) as server:
         domains.unlink()
         os.mkfifo(domains)
-        status, told = control.request("POST", "/api/v1/reload")
+        status, reply = control.request("POST", "/api/v1/reload")
         assert status == 422
-        assert f"cannot read {domains}: reading timed out after 2 s" in told["errors"][0]
+        assert f"cannot read {domains}: reading timed out after 2 s" in reply["errors"][0]
         checked = rrdns("-c", str(path), "check-config")
         assert (checked.returncode, "reading timed out" in checked.stderr) == (1, True)
         domains.rename(path.parent / "pipe")

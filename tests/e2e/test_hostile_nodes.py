@@ -28,8 +28,8 @@ def test_an_expensive_handshake_is_refused(tmp_path: Path, port: int) -> None:
     dig, control = Dig("127.0.0.1", port), Control(tmp_path / "control.sock")
 
     def last(name: str) -> tuple[str, str]:
-        (found,) = (node for node in control.status()["nodes"] if node["node"] == name)
-        return found["state"], found["last"]["result"]
+        (entry,) = (node for node in control.status()["nodes"] if node["node"] == name)
+        return entry["state"], entry["last"]["result"]
 
     places = {name: [f"{NODES[name]}:{smtp}"] for name in ("server1", "server2")}
     command = [sys.executable, hostile.__file__, f"{NODES['hostile']}:{smtp}"]

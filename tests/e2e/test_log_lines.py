@@ -56,12 +56,12 @@ def test_one_line_for_each_thing_that_happens_and_none_for_a_query(
     ready = {"text": "event=ready", "json": '"event": "ready"'}[form]
     with nodes_at(places, tmp_path) as nodes, serving(path, ready=ready) as server:
 
-        def told(word: str, **keys: str) -> list[dict[str, Any]]:
-            found = [event for event in events(server, form) if event["event"] == word]
-            return [event for event in found if keys.items() <= event.items()]
+        def logged(word: str, **keys: str) -> list[dict[str, Any]]:
+            matching = [event for event in events(server, form) if event["event"] == word]
+            return [event for event in matching if keys.items() <= event.items()]
 
-        assert [event["listen"] for event in told("ready")] == [",".join(listen)]
-        assert len(told("target_state", state="up")) == 2
+        assert [event["listen"] for event in logged("ready")] == [",".join(listen)]
+        assert len(logged("target_state", state="up")) == 2
 
         before = server.output
         for _ in range(QUERIES):
@@ -70,23 +70,23 @@ def test_one_line_for_each_thing_that_happens_and_none_for_a_query(
         assert server.output == before
 
         nodes["server1"].kill()
-        wait_until(lambda: told("target_state", state="down"), 20, "the node's end is told")
-        (down,) = told("target_state", state="down")
+        wait_until(lambda: logged("target_state", state="down"), 20, "the node's end is told")
+        (down,) = logged("target_state", state="down")
         assert (down["address"], down["was"], down["result"]) == ("127.0.6.1", "up", "unreachable")
 
         control = Control(tmp_path / "control.sock")
         path.write_text(text.replace("customer.test", "another.test"))
         assert control.request("POST", "/api/v1/reload")[0] == 200
-        wait_until(lambda: told("reloaded"), 20, "the reload is told")
+        wait_until(lambda: logged("reloaded"), 20, "the reload is told")
         path.write_text(text.replace("customer.test", "not a domain"))
         assert control.request("POST", "/api/v1/reload")[0] == 422
-        wait_until(lambda: told("reload_refused"), 20, "the refusal is told")
-        (refused,) = told("reload_refused")
+        wait_until(lambda: logged("reload_refused"), 20, "the refusal is told")
+        (refused,) = logged("reload_refused")
         assert (refused["errors"], refused["level"]) == ("1", "error")
 
         server.send(signal.SIGTERM)
         assert server.wait() == 0
-        assert len(told("stopping")) == 1
+        assert len(logged("stopping")) == 1
         words = [event["event"] for event in events(server, form)]
     assert (words.count("ready"), words.count("reloaded"), words.count("target_state")) == (1, 1, 3)
     assert words[-1] == "stopping"

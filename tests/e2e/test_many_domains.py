@@ -28,9 +28,9 @@ def listed(path: Path) -> Path:
 
 def _write(listed: Path, names: Sequence[str]) -> None:
     # Replace the file atomically, as an operator's script should.
-    made = listed.with_suffix(".new")
-    made.write_text("".join(f"{name}\n" for name in names))
-    made.rename(listed)
+    new_list = listed.with_suffix(".new")
+    new_list.write_text("".join(f"{name}\n" for name in names))
+    new_list.rename(listed)
 
 
 class _Asker(Thread):

@@ -83,8 +83,8 @@ def test_a_node_is_drained_and_taken_back(tmp_path: Path, port: int) -> None:
         (node,) = [node for node in shown["nodes"] if node["node"] == "server1"]
         assert (node["state"], node["probed"]["state"]) == ("down", "up")
         assert (node["in_rotation"], node["override"]["reason"]) == (False, "new disks")
-        told = site.dig("CH", "TXT", "status.rrdns").text
-        assert f"server1/primary {ONE} down override until=" in told
+        status_text = site.dig("CH", "TXT", "status.rrdns").text
+        assert f"server1/primary {ONE} down override until=" in status_text
         explained = rrdns(*command, "explain", MX1, "A")
         assert f"out {ONE}" in explained.stdout
         assert "by an operator's override (new disks)" in explained.stdout

@@ -36,9 +36,9 @@ def write_configuration(path: Path, port: int, nodes: Mapping[str, str]) -> None
 @pytest.fixture
 def path(tmp_path: Path, port: int) -> Path:
     """A configuration whose state directory is `state`, which the test must create."""
-    made = tmp_path / "rrdns.yaml"
-    write_configuration(made, port, ADDRESSES)
-    return made
+    config_path = tmp_path / "rrdns.yaml"
+    write_configuration(config_path, port, ADDRESSES)
+    return config_path
 
 
 @pytest.mark.slow
@@ -63,12 +63,12 @@ def test_a_kill_in_the_middle_of_a_write_loses_nothing_that_was_acknowledged(
     for _ in range(KILLS):
         with serving(path) as server:
             assert "event=overrides_unreadable" not in server.output
-            found = control.overrides()
-            reasons = {int(entry["reason"]) for entry in found.values()}
+            overrides = control.overrides()
+            reasons = {int(entry["reason"]) for entry in overrides.values()}
             # All saved overrides come from one request: the last acknowledged one, or the one that
             # was in progress at the kill.
             assert len(reasons) <= 1
-            assert set(found) == (set(MANY) if reasons else set())
+            assert set(overrides) == (set(MANY) if reasons else set())
             assert reasons <= {acknowledged, acknowledged + 1}
             assert reasons or not acknowledged
             acknowledged = max({acknowledged} | reasons)
@@ -101,8 +101,8 @@ def test_a_full_disk_stops_nothing_and_is_reported(path: Path, state: Path, port
             assert "No space left on device" in done.stderr
             assert dig.addresses(MX1) == ALL - {"192.0.2.1", "192.0.2.2"}
             server.wait_for_output("event=overrides_not_saved")
-            found = control.overrides()
-            assert (found["node1"]["kept"], found["node2"]["kept"]) == (True, False)
+            overrides = control.overrides()
+            assert (overrides["node1"]["kept"], overrides["node2"]["kept"]) == (True, False)
             small.free()
             # Once there is space again, the override is saved without the operator repeating it.
             server.wait_for_output("event=overrides_saved_again")

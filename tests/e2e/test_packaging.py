@@ -142,8 +142,8 @@ def answers(installed: Installed, directory: Path, executor: str) -> Background:
 
 def files(*suffixes: str) -> set[str]:
     """Return the repository paths of the package's files that have one of these suffixes."""
-    found = (path for path in (ROOT / "rrdns").rglob("*") if path.suffix in suffixes)
-    return {str(path.relative_to(ROOT)) for path in found}
+    paths = (path for path in (ROOT / "rrdns").rglob("*") if path.suffix in suffixes)
+    return {str(path.relative_to(ROOT)) for path in paths}
 
 
 def test_the_sdist_has_the_source_and_nothing_that_was_made(dist: Dist) -> None:
@@ -156,8 +156,10 @@ def test_the_sdist_has_the_source_and_nothing_that_was_made(dist: Dist) -> None:
     assert {"agent/rrdns-agent", "agent/rrdns-agent@.service"} <= names
     examples = [path for path in (ROOT / "config").rglob("*") if path.is_file()]
     assert {str(path.relative_to(ROOT)) for path in examples} <= names
-    made = (".c", ".so", ".o", ".pyc")
-    assert [name for name in names if name.endswith(made) or name.startswith("tests/")] == []
+    built_suffixes = (".c", ".so", ".o", ".pyc")
+    assert [
+        name for name in names if name.endswith(built_suffixes) or name.startswith("tests/")
+    ] == []
 
 
 def test_the_wheel_has_all_modules_types_pages_and_extensions(dist: Dist) -> None:
@@ -231,8 +233,8 @@ def package(request: pytest.FixtureRequest) -> Path:
     (source / "requirements/run.txt").write_text("")
     command = ["make", "--directory", str(source), "deb", f"WHEEL={wheel}", "ALL_EXTRAS="]
     run(*command, DPKG_DEB_COMPRESSOR_LEVEL="1", PYTHONPATH=lending_pip(source / "build"))
-    (found,) = (source / "dist").glob("*.deb")
-    return found
+    (deb,) = (source / "dist").glob("*.deb")
+    return deb
 
 
 def test_the_debian_package_through_an_operators_year(package: Path, tmp_path: Path) -> None:

@@ -178,7 +178,8 @@ def test_tiers_and_the_fallback_step_in_and_back(tmp_path: Path, port: int) -> N
     def answers(expected: dict[str, set[str]], what: str) -> None:
         wait_until(
             lambda: all(
-                dig.addresses(f"{host}.example.com") == found for host, found in expected.items()
+                dig.addresses(f"{host}.example.com") == addresses
+                for host, addresses in expected.items()
             ),
             20,
             what,
@@ -206,11 +207,11 @@ def test_tiers_and_the_fallback_step_in_and_back(tmp_path: Path, port: int) -> N
         nodes["balancer"].kill()
         answers({"mx1": {TWO}, "mx4": {TWO}}, "mx1 stands in for mx4")
         assert degraded() == {"mx4"}
-        told = rrdns("-c", str(path), "explain", "mx4.example.com", "A").stdout
-        assert "(round-robin, degraded: none is healthy, by fallback)" in told
-        assert "  fallback: mx1.example.com.\n" in told
-        assert f"in  {TWO}  server2/primary, tier 1: healthy" in told
-        assert f"out {THREE}  server3/primary, tier 2: healthy, kept in reserve" in told
+        explanation = rrdns("-c", str(path), "explain", "mx4.example.com", "A").stdout
+        assert "(round-robin, degraded: none is healthy, by fallback)" in explanation
+        assert "  fallback: mx1.example.com.\n" in explanation
+        assert f"in  {TWO}  server2/primary, tier 1: healthy" in explanation
+        assert f"out {THREE}  server3/primary, tier 2: healthy, kept in reserve" in explanation
         nodes["server2"].kill()
         answers({"mx1": {THREE}, "mx4": {THREE}}, "tier 2 answers")
         # Another host is healthy, so mx2 fails open with one address at a time.

@@ -148,11 +148,11 @@ def test_hidden_primaries_are_answered_for_with_the_filter_in_front(estate: Esta
                 Client("127.0.0.1", estate.port) as ours,
                 Client(place.address, place.port) as theirs,
             ):
-                made = [f"{name}." for name in owned(kind, PLACES, SEED).names]
+                apexes = [f"{name}." for name in owned(kind, PLACES, SEED).names]
                 # In PowerDNS's database, the name `both` also has a conflicting TXT record; only
                 # that record is dropped.
-                made += ["both."] * (kind == "powerdns")
-                for name, rrtype in product((*NAMES, *made), TYPES):
+                apexes += ["both."] * (kind == "powerdns")
+                for name, rrtype in product((*NAMES, *apexes), TYPES):
                     query = _query(name + zone, rrtype)
                     one, other = (
                         _comparable(said(client.ask(query, tcp=False))) for client in (ours, theirs)

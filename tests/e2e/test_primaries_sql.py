@@ -57,10 +57,10 @@ def _try(execute: Callable[..., Any], read: Callable[[str], list[Any]], number: 
 
 
 def test_sqlite_takes_them() -> None:
-    with closing(sqlite3.connect(":memory:")) as found:
+    with closing(sqlite3.connect(":memory:")) as connection:
         _try(
-            lambda *statements: [found.execute(each) for each in statements],
-            lambda query: found.execute(query).fetchall(),
+            lambda *statements: [connection.execute(each) for each in statements],
+            lambda query: connection.execute(query).fetchall(),
             "integer primary key",
         )
 
@@ -70,6 +70,6 @@ def test_sqlite_takes_them() -> None:
     [("postgresql", "serial primary key"), ("mariadb", "int auto_increment primary key")],
 )
 def test_other_databases_take_them(kind: str, number: str) -> None:
-    with database(kind) as found:
-        found.start()
-        _try(found.execute, found.read, number)
+    with database(kind) as server:
+        server.start()
+        _try(server.execute, server.read, number)

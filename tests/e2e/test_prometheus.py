@@ -69,7 +69,7 @@ scrape_configs:
         question = question.replace("$__rate_interval", "1m").replace("$instance", server)
         query = urllib.parse.urlencode({"query": question})
         try:
-            found = json.loads(fetch(f"http://127.0.0.1:{asked}/api/v1/query?{query}"))
+            document = json.loads(fetch(f"http://127.0.0.1:{asked}/api/v1/query?{query}"))
         except (urllib.error.URLError, ConnectionError) as error:
             # Status 503 means that Prometheus is still starting; any other status is an error in
             # the query.
@@ -78,7 +78,7 @@ scrape_configs:
             return {}
         return {
             sample["metric"].get(label, ""): float(sample["value"][1])
-            for sample in found["data"]["result"]
+            for sample in document["data"]["result"]
         }
 
     dig = Dig("127.0.0.1", port)

@@ -70,12 +70,12 @@ def test_the_users_of_resolvers_are_spread_over_the_nodes(
 ) -> None:
     # BIND reorders the records of an RRset, so test with answers that have only one address.
     for running in resolvers:
-        found: Counter[str] = Counter()
+        outcomes: Counter[str] = Counter()
         for _ in range(6 * len(NODES)):
             running.flush()
-            found.update(running.ask("single.example.com", family).values)
-        assert found.keys() == set(behind("primary", family))
-        assert max(found.values()) - min(found.values()) <= LOOPS
+            outcomes.update(running.ask("single.example.com", family).values)
+        assert outcomes.keys() == set(behind("primary", family))
+        assert max(outcomes.values()) - min(outcomes.values()) <= LOOPS
 
 
 def test_the_order_of_an_answer_passes_through_unbound(resolvers: Resolvers) -> None:

@@ -245,9 +245,9 @@ def test_clients_of_other_makes_read_a_long_signed_transfer(fleet: Fleet) -> Non
 
 def test_clients_of_other_makes_trust_answers_to_the_right_key_alone(fleet: Fleet) -> None:
     other = f"b{SECRET[1:]}"
-    told = {f"fleet:{SECRET}": "NOERROR", f"fleet:{other}": "BADSIG", f"other:{SECRET}": "BADKEY"}
+    rcodes = {f"fleet:{SECRET}": "NOERROR", f"fleet:{other}": "BADSIG", f"other:{SECRET}": "BADKEY"}
     for client in ("dig", "kdig"):
-        for key, error in told.items():
+        for key, error in rcodes.items():
             command = [require_program(client), f"@{PRIMARY}", "-p", str(fleet.place.port)]
             command += ["-y", f"hmac-sha256:{key}", "mx1.example.com", "A"]
             done = subprocess.run(command, capture_output=True, text=True, check=False)
@@ -293,9 +293,9 @@ def test_the_status_shows_each_secondary(fleet: Fleet) -> None:
     fleet.all_answer(set(NODES.values()))
 
     def shown() -> str:
-        found = rrdns("-c", str(fleet.path), "status").stdout.partition("SECONDARY")[2]
-        return found if found.count("up to date") >= len(ADDRESSES) else ""
+        section = rrdns("-c", str(fleet.path), "status").stdout.partition("SECONDARY")[2]
+        return section if section.count("up to date") >= len(ADDRESSES) else ""
 
-    found = wait_until(shown, 60, "secondaries that are up to date")
+    section = wait_until(shown, 60, "secondaries that are up to date")
     for place in fleet.places.values():
-        assert f"{place.address}:{place.port}" in found
+        assert f"{place.address}:{place.port}" in section

@@ -39,8 +39,10 @@ def _addresses(places: list[str]) -> list[str]:
 
 @contextmanager
 def _filter_cluster() -> Iterator[Namespace]:
-    with namespace(*(address for own in _places().values() for address in _addresses(own))) as made:
-        yield made
+    with namespace(
+        *(address for own in _places().values() for address in _addresses(own))
+    ) as space:
+        yield space
 
 
 def _in_a_fresh_system(inside: Namespace) -> list[str]:
@@ -83,7 +85,9 @@ def test_the_shipped_cluster_answers_and_follows_its_nodes(tmp_path: Path) -> No
         gone = set(_addresses(places[first]))
         nodes[first].kill()
         wait_until(
-            lambda: _answers(inside) == {host: found - gone for host, found in everyone.items()},
+            lambda: (
+                _answers(inside) == {host: addresses - gone for host, addresses in everyone.items()}
+            ),
             60,
             "a killed node leaves all hosts",
         )
@@ -108,11 +112,13 @@ def test_adding_the_third_server_is_one_line(tmp_path: Path) -> None:
     ):
         new = set(_addresses(places[third]))
         before = _answers(inside)
-        assert all(len(found) == 2 and not found & new for found in before.values())
+        assert all(len(addresses) == 2 and not addresses & new for addresses in before.values())
         path.write_text(text)
         server.send(signal.SIGHUP)
         wait_until(
-            lambda: all(len(found) == 3 and found & new for found in _answers(inside).values()),
+            lambda: all(
+                len(addresses) == 3 and addresses & new for addresses in _answers(inside).values()
+            ),
             6,
             "the third server is in every answer",
         )

@@ -144,15 +144,15 @@ def tree(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Tree]:
 
 @pytest.mark.parametrize("name", VALIDATORS)
 def test_a_resolver_validates_every_kind_of_answer(tree: Tree, name: str) -> None:
-    found = []
+    rrsets = []
     with validator(name, tree.space, tree.directory, tree.anchor) as ask:
         for line in ANSWERS.split("\n")[1:-1]:
             question, rrtype, *_ = line.split()
             reply = ask("+adflag", "+time=10", question, rrtype)
             kind = {"NOERROR": YES if reply.answers else NODATA}.get(reply.status, reply.status)
             proved = "+" if "ad" in reply.flags else "-"
-            found.append(f"{question:25} {rrtype:6} {proved} {kind}")
-    assert "\n".join(found) == ANSWERS.strip()
+            rrsets.append(f"{question:25} {rrtype:6} {proved} {kind}")
+    assert "\n".join(rrsets) == ANSWERS.strip()
 
 
 def test_dnsviz_finds_no_fault(tree: Tree) -> None:
@@ -168,8 +168,8 @@ def test_dnsviz_finds_no_fault(tree: Tree) -> None:
     words = (dnsviz, "grok", "-r", str(probe))
     # dnsviz prints nothing at the warning level if it finds no problem.
     assert not tree.space.run(*words, "-l", "warning"), tree.space.run(*words)
-    found = json.loads(tree.space.run(*words))
-    assert {found[f"{name}."]["delegation"]["status"] for name in SIGNED} == {"SECURE"}
+    document = json.loads(tree.space.run(*words))
+    assert {document[f"{name}."]["delegation"]["status"] for name in SIGNED} == {"SECURE"}
 
 
 @pytest.mark.parametrize("zone", ["example.de", "customer.de"])

@@ -171,8 +171,8 @@ def test_a_stall_blames_no_node(tmp_path: Path, port: int) -> None:
             assert all(" state=up was=unknown " in line for line in changes)
 
             assert blocked.wait(60) == 0, blocked.output
-            told = json.loads(blocked.output.splitlines()[-1])
-            print(f"blocked loop: {told}")  # noqa: T201
-            assert told.pop("void") > 10
-            assert told.pop("recovery") < 20
-            assert told == {"after": ["up"], "failures": 0}
+            report = json.loads(blocked.output.splitlines()[-1])
+            print(f"blocked loop: {report}")  # noqa: T201
+            assert report.pop("void") > 10
+            assert report.pop("recovery") < 20
+            assert report == {"after": ["up"], "failures": 0}

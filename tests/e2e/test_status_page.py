@@ -88,24 +88,24 @@ def browse(server: Server, directory: Path, *options: str) -> str:
 def test_it_refreshes_itself_and_requests_nothing_else(tmp_path: Path) -> None:
     with serving() as server:
         # Fast-forward the browser's virtual clock past two refreshes of the page.
-        found = browse(server, tmp_path, "--virtual-time-budget=11500")
+        page = browse(server, tmp_path, "--virtual-time-budget=11500")
     assert len(server.asked) >= 2
     assert set(server.asked) == {"/"}
     # Each request returns a higher generation number, and the page must show the latest.
-    assert f"<dd>{7 + len(server.asked)}</dd>" in found
-    assert '<span id="stale"></span>' in found
+    assert f"<dd>{7 + len(server.asked)}</dd>" in page
+    assert '<span id="stale"></span>' in page
 
 
 def test_it_is_whole_without_javascript(tmp_path: Path) -> None:
     with serving() as server:
         # Chromium needs JavaScript to dump the DOM, so block the page's scripts with a CSP instead.
         server.policy = "script-src 'none'"
-        found = browse(server, tmp_path, "--virtual-time-budget=11500")
+        page = browse(server, tmp_path, "--virtual-time-budget=11500")
     assert server.asked == ["/"]
-    assert "192.0.2.21" in found
-    assert found.count("<tr>") == 1 + 5
+    assert "192.0.2.21" in page
+    assert page.count("<tr>") == 1 + 5
     # A browser without JavaScript reloads the whole page.
-    assert '<noscript><meta http-equiv="refresh" content="10"></noscript>' in found
+    assert '<noscript><meta http-equiv="refresh" content="10"></noscript>' in page
 
 
 async def test_it_fits_a_phone_and_a_screen(tmp_path: Path) -> None:

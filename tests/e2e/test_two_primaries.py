@@ -163,22 +163,22 @@ class Fleet:
         query = dns.message.make_query(name, rrtype, want_dnssec=True)
         reply = dns.query.udp(query, SECONDARIES[kind][1], timeout=2, port=self.ports[kind])
         owner, wanted = dns.name.from_text(name), dns.rdatatype.from_text(rrtype)
-        found = reply.get_rrset(reply.answer, owner, 1, wanted)
+        rrset = reply.get_rrset(reply.answer, owner, 1, wanted)
         signature = reply.get_rrset(reply.answer, owner, 1, dns.rdatatype.RRSIG, wanted)
-        keys = found if rrtype == "DNSKEY" else self.ask(kind, ZONE, "DNSKEY")
+        keys = rrset if rrtype == "DNSKEY" else self.ask(kind, ZONE, "DNSKEY")
         by_name = {dns.name.from_text(ZONE): keys}
-        validating.dnssec.validate(found, signature, by_name, now=self.clock.now())
-        return found
+        validating.dnssec.validate(rrset, signature, by_name, now=self.clock.now())
+        return rrset
 
     def all_have(self, what: str, name: str, rrtype: str, wanted: set[str] | int) -> None:
         """Wait until every secondary returns these records, or this number of records."""
 
         def done() -> bool:
             try:
-                found = [self.ask(kind, name, rrtype) for kind in SECONDARIES]
+                answers = [self.ask(kind, name, rrtype) for kind in SECONDARIES]
             except (AttributeError, OSError, dns.exception.DNSException):
                 return False
-            given = [{rdata.to_text() for rdata in rrset} for rrset in found]
+            given = [{rdata.to_text() for rdata in rrset} for rrset in answers]
             return all(each == wanted or len(each) == wanted for each in given)
 
         wait_until(done, 60, what)
@@ -188,10 +188,10 @@ class Fleet:
 
         def done() -> bool:
             newest = [self.newest(server) for server in range(2)]
-            found = [
+            soas = [
                 {rdata.to_text() for rdata in self.ask(kind, ZONE, "SOA")} for kind in SECONDARIES
             ]
-            return newest[0] != newest[1] and found[0] in newest and found == found[:1] * len(found)
+            return newest[0] != newest[1] and soas[0] in newest and soas == soas[:1] * len(soas)
 
         wait_until(done, 60, "one version everywhere")
 

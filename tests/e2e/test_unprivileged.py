@@ -23,8 +23,8 @@ def directory() -> Iterator[Path]:
     """A directory that non-root users can enter, unlike pytest's temporary directories."""
     if os.getuid() != 0:
         missing("becoming another user needs root")
-    with tempfile.TemporaryDirectory(prefix="rrdns-user-") as made:
-        path = Path(made)
+    with tempfile.TemporaryDirectory(prefix="rrdns-user-") as temporary:
+        path = Path(temporary)
         path.chmod(0o755)
         yield path
 

@@ -102,13 +102,13 @@ def _look(seconds: int, directory: Path, seed: int) -> str:
     from fuzz.native_target import NativeTarget
     from fuzz.snapshots import golden_snapshots
 
-    found, target = packets(), NativeTarget(golden_snapshots())
+    queries, target = packets(), NativeTarget(golden_snapshots())
     end = time.monotonic() + seconds
     number = 0
     # Write each input to a file before running it, because a sanitizer aborts the process.
     last = os.open(directory / _LAST, os.O_RDWR | os.O_CREAT | os.O_TRUNC)
     while not number or time.monotonic() < end:
-        for data in mutated(found, _BATCH, seed + number):
+        for data in mutated(queries, _BATCH, seed + number):
             os.ftruncate(last, os.pwrite(last, data, 0))
             target(data)
         number += 1

@@ -16,7 +16,7 @@ def golden_snapshots(path: Path = DIRECTORY / "golden.yaml") -> list[Snapshot]:
     """Return snapshots with all addresses up or every third one down, unsigned and signed."""
     config = load(path).config
     downs = [[], *(targets_of(config)[first::3] for first in range(3))]
-    found = [
+    snapshots = [
         make_snapshot(config, {target.key: Assessed.DOWN for target in down}) for down in downs
     ]
-    return [*found, presigned(signed(found[0])), *map(signed, found[1:])]
+    return [*snapshots, presigned(signed(snapshots[0])), *map(signed, snapshots[1:])]

@@ -18,9 +18,9 @@ def snapshot() -> Snapshot:
 
 @pytest.fixture
 def stream_target(snapshot: Snapshot) -> Iterator[StreamTarget]:
-    made = StreamTarget(snapshot)
-    yield made
-    made.close()
+    stream = StreamTarget(snapshot)
+    yield stream
+    stream.close()
 
 
 @pytest.mark.parametrize("seed", range(3))

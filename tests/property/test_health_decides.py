@@ -101,17 +101,17 @@ def worlds(draw: DrawFn) -> tuple[Host, Host | None, dict[TargetKey, Assessment]
         fallback=None if fallback is None else fallback.name,
     )
     keys = [one.target.key for one in (*host.members, *(fallback.members if fallback else ()))]
-    found = {key: draw(st.sampled_from(Assessed.ALL)) for key in dict.fromkeys(keys)}
-    return host, fallback, found, draw(overrides())
+    assessments = {key: draw(st.sampled_from(Assessed.ALL)) for key in dict.fromkeys(keys)}
+    return host, fallback, assessments, draw(overrides())
 
 
 def _effective(
-    member: Member, found: Mapping[TargetKey, Assessment], said: Overrides
+    member: Member, assessments: Mapping[TargetKey, Assessment], said: Overrides
 ) -> Assessment:
     for place in ((member.node, member.role), (member.node, None)):
         if place in said:
             return Assessment(said[place].state)
-    return found[member.target.key]
+    return assessments[member.target.key]
 
 
 def _addresses(members_of: list[Member]) -> set[str]:
@@ -121,15 +121,15 @@ def _addresses(members_of: list[Member]) -> set[str]:
 class Written:
     """A naive reference implementation of the first three steps of `select`."""
 
-    def __init__(self, found: Mapping[TargetKey, Assessment], said: Overrides) -> None:
-        self.found, self.said = found, said
+    def __init__(self, assessments: Mapping[TargetKey, Assessment], said: Overrides) -> None:
+        self.assessments, self.said = assessments, said
 
     def healthy(self, host: Host, family: Family) -> list[Member]:
         all_of_them = host.considered(family)
         good = (Assessed.UP, Assessed.UNKNOWN)
         pending = (Assessed.PENDING,)
         for wanted in (good, pending):
-            these = [m for m in all_of_them if _effective(m, self.found, self.said) in wanted]
+            these = [m for m in all_of_them if _effective(m, self.assessments, self.said) in wanted]
             if these:
                 return these
         return []
@@ -160,7 +160,7 @@ class Written:
 
     def among(self, host: Host, addresses: set[str]) -> set[Assessment]:
         chosen = [m for m in host.members if m.target.address in addresses]
-        return {_effective(m, self.found, self.said) for m in chosen}
+        return {_effective(m, self.assessments, self.said) for m in chosen}
 
 
 @for_examples(worlds(), few=15, many=200)
@@ -168,9 +168,9 @@ def test_a_selection_matches_the_design(
     world: tuple[Host, Host | None, dict[TargetKey, Assessment], Overrides],
 ) -> None:
     """The last selection step, failing open, is covered by test_failing_open.py."""
-    host, fallback, found, said = world
-    written = Written(found, said)
-    for family, selection in select(host, found, said, fallback).items():
+    host, fallback, assessments, said = world
+    written = Written(assessments, said)
+    for family, selection in select(host, assessments, said, fallback).items():
         if reached := written.by_steps_1_to_3(host, fallback, family):
             assert _addresses(list(selection.selected)) == reached
             assert not selection.failopen
@@ -199,8 +199,8 @@ def _check_promises(selection: Selection, need: int) -> None:
 def test_a_host_answers_in_at_least_one_family(
     world: tuple[Host, Host | None, dict[TargetKey, Assessment], Overrides],
 ) -> None:
-    host, fallback, found, said = world
-    selections = select(host, found, said, fallback)
+    host, fallback, assessments, said = world
+    selections = select(host, assessments, said, fallback)
     assert any(selection.selected for selection in selections.values())
     for family, selection in selections.items():
         if not host.considered(family):
@@ -211,14 +211,14 @@ def test_a_host_answers_in_at_least_one_family(
 def test_better_health_never_removes_an_address(
     world: tuple[Host, Host | None, dict[TargetKey, Assessment], Overrides], data: st.DataObject
 ) -> None:
-    host, fallback, found, said = world
+    host, fallback, assessments, said = world
     risen = data.draw(st.sampled_from(host.members))
-    before = select(host, found, said, fallback)[risen.target.family]
-    better = {**found, risen.target.key: Assessed.UP}
+    before = select(host, assessments, said, fallback)[risen.target.family]
+    better = {**assessments, risen.target.key: Assessed.UP}
     after = select(host, better, said, fallback)[risen.target.family]
     # Skip pending addresses: the first check result ends the grace that let a new address, and
     # other pending ones, be returned.
-    pending = _effective(risen, found, said) == Assessed.PENDING
+    pending = _effective(risen, assessments, said) == Assessed.PENDING
     if risen in before.selected and not before.failopen and not pending:
         assert risen in after.selected
 
@@ -236,8 +236,8 @@ def _after(config: Config, events: list[tuple[int, str]], said: Overrides, every
             states[keys[number]], RESULTS[letter], 1.0, ProbeSettings()
         )
         if every or count == len(events):
-            found = {key: state.assessment for key, state in states.items()}
-            snapshot = make_snapshot(config, found, overrides=said, previous=table.snapshot)
+            assessments = {key: state.assessment for key, state in states.items()}
+            snapshot = make_snapshot(config, assessments, overrides=said, previous=table.snapshot)
             table = compile_table(snapshot, 1, table)
     return table
 

@@ -105,10 +105,10 @@ class Server:
 
     def start(self) -> None:
         module.SerialFile = lambda _: self.file
-        self.config, known = module.resumed(self.world.configuration())
+        self.config, saved_zones = module.resumed(self.world.configuration())
         self.snapshot = make_snapshot(self.config, {})
         self.table = self
-        self.numbering = ZoneSerials(self, known)
+        self.numbering = ZoneSerials(self, saved_zones)
         self.publish()
         asyncio.run(self.numbering._compare_members())
 
@@ -163,17 +163,17 @@ class Server:
         place = zone_at(self.snapshot, apex)
         if place is None:
             return None
-        found = sorted(
+        rrsets = sorted(
             (owner, repr(rrset))
             for owner, rrset in records(self.snapshot, place)
             # Leave out the SOA's RRSIG, which changes with the serial.
             if (rrset.rrtype, rrset.rdatas[0][:2]) != (RRSIG, SOA.to_bytes(2, "big"))
         )
-        return serial_of(soa_of(place).rdatas[0]), found
+        return serial_of(soa_of(place).rdatas[0]), rrsets
 
 
 @cache
-def made(serial: str, preference: int, place: str, version: int) -> Config:
+def configuration_of(serial: str, preference: int, place: str, version: int) -> Config:
     """Return a configuration that serves shop.test in the way that `place` names."""
     text = CONFIGURATION.format(
         serial=serial,
@@ -204,7 +204,7 @@ class World:
         return self.now
 
     def configuration(self) -> Config:
-        return made(self.serial, self.preference, self.place, self.number)
+        return configuration_of(self.serial, self.preference, self.place, self.number)
 
     def run(self, events: Sequence[str]) -> None:
         self.follow("the start")
@@ -279,14 +279,16 @@ class World:
                     server.reload()
                     server.publish()
                 self.take(apex)
-            found = server.version(apex)
-            assert found is None or self.held[apex][1] == found[1], (event, apex)
+            version = server.version(apex)
+            assert version is None or self.held[apex][1] == version[1], (event, apex)
 
     def take(self, apex: Name) -> bool:
-        found = self.servers[0].version(apex)
-        if found is not None and (apex not in self.held or is_newer(found[0], self.held[apex][0])):
-            self.held[apex] = found
-        return found is None or self.held[apex] == found
+        version = self.servers[0].version(apex)
+        if version is not None and (
+            apex not in self.held or is_newer(version[0], self.held[apex][0])
+        ):
+            self.held[apex] = version
+        return version is None or self.held[apex] == version
 
 
 async def at_once(work: Callable[[object], object], argument: object) -> object:

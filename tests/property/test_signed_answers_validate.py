@@ -83,33 +83,33 @@ def _world(dice: random.Random) -> Snapshot:
     taken = dice.sample(APEXES, k=dice.randint(1, 5))
     cut = dice.randint(0, len(taken))
     profiles = {name: contents(_records(dice, "any."), "any.") for name in ("one", "two")}
-    found = snapshot(
+    world = snapshot(
         {apex: _contents(dice, apex) for apex in taken[:cut]},
         profiles,
         {apex: dice.choice(("one", "two")) for apex in taken[cut:] if apex != "."},
     )
-    found = replace(found, apex_ancestors=_between({*found.zones, *found.domains}))
-    holders: list[Name | str] = [*found.zones]
-    holders += found.profiles
-    return signed(found, dice.sample(holders, k=dice.randint(0, 1)))
+    world = replace(world, apex_ancestors=_between({*world.zones, *world.domains}))
+    holders: list[Name | str] = [*world.zones]
+    holders += world.profiles
+    return signed(world, dice.sample(holders, k=dice.randint(0, 1)))
 
 
 def _between(apexes: set[Name]) -> frozenset[Name]:
     """Return the names between an apex and the next one above it."""
-    found: set[Name] = set()
+    ancestors: set[Name] = set()
     for apex in apexes:
         above = [apex[offset:] for offset in suffix_offsets(apex)][1:]
         end = next((index for index, name in enumerate(above) if name in apexes), 0)
-        found.update(above[:end])
-    return frozenset(found)
+        ancestors.update(above[:end])
+    return frozenset(ancestors)
 
 
 def _trust(world: Snapshot) -> Trust:
     keys: dict[dns.name.Name, dns.rrset.RRset | None] = {}
     for apex in (*world.zones, *world.domains):
-        found = world.signed.get(apex if apex in world.zones else world.domains[apex].name)
+        signed = world.signed.get(apex if apex in world.zones else world.domains[apex].name)
         keys[dns.name.from_text(to_text(apex))] = (
-            None if found is None else _keys(apex, found.signer.keys(apex))
+            None if signed is None else _keys(apex, signed.signer.keys(apex))
         )
     return Trust(keys, NOW)
 

@@ -53,17 +53,17 @@ def with_fallbacks_in(zone: Zone, hosts: set[Name]) -> Zone:
 def said_by(table: Table) -> object:
     """Return an answer table's contents for comparison, with rotation indexes resolved."""
 
-    def entry(found: Entry) -> tuple[Entry, Rotor | None]:
-        return replace(found, rotor=0), table.rotors[found.rotor] if found.rotor >= 0 else None
+    def entry(part: Entry) -> tuple[Entry, Rotor | None]:
+        return replace(part, rotor=0), table.rotors[part.rotor] if part.rotor >= 0 else None
 
-    def node(found: Node | None) -> object:
-        if found is None:
+    def node(part: Node | None) -> object:
+        if part is None:
             return None
-        entries = {key: entry(value) for key, value in found.entries.items()}
-        return entries, found.nodata, found.branch, found.is_above, node(found.signed)
+        entries = {key: entry(value) for key, value in part.entries.items()}
+        return entries, part.nodata, part.branch, part.is_above, node(part.signed)
 
     rotors = {key: table.rotors[number] for key, number in table.numbers.items()}
-    names = {name: node(found) for name, found in table.names.items()}
+    names = {name: node(part) for name, part in table.names.items()}
     return names, table.profiles, table.refused, rotors
 
 
@@ -85,9 +85,9 @@ def test_a_table_says_the_same_whatever_was_before_it(data: st.DataObject) -> No
     for generation in range(2, 5):
         other = data.draw(configs())
         config = spliced(config, other, data.draw(st.sets(st.sampled_from(APEXES))))
-        found, said = data.draw(healths(config)), data.draw(overrides())
-        snapshot = make_snapshot(config, found, overrides=said, previous=snapshot)
-        fresh = make_snapshot(config, found, overrides=said)
+        assessments, said = data.draw(healths(config)), data.draw(overrides())
+        snapshot = make_snapshot(config, assessments, overrides=said, previous=snapshot)
+        fresh = make_snapshot(config, assessments, overrides=said)
         assert snapshot == fresh
         world = signed(snapshot, before=table.snapshot) if is_signed else snapshot
         table = compile_table(world, generation, table)

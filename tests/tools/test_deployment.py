@@ -25,11 +25,11 @@ INSTALLED = "/opt/rrdns/.venv/bin/rrdns"
 
 
 def settings(text: str) -> dict[str, list[str]]:
-    found: dict[str, list[str]] = {}
+    sections: dict[str, list[str]] = {}
     for line in text.splitlines():
         if match := re.fullmatch(r"(\w+)=(.*)", line):
-            found.setdefault(match[1], []).append(match[2])
-    return found
+            sections.setdefault(match[1], []).append(match[2])
+    return sections
 
 
 def test_the_unit_starts_and_reloads_the_installed_program() -> None:
@@ -128,13 +128,13 @@ def dockerfile() -> list[Instruction]:
     text = (ROOT / "Dockerfile").read_text()
     lines = [line for line in text.splitlines() if not line.lstrip().startswith("#")]
     joined = "\n".join(lines).replace("\\\n", " ")
-    found = []
+    entries = []
     stage = -1
     for line in filter(None, map(str.strip, joined.splitlines())):
         word, _, rest = line.partition(" ")
         stage += word == "FROM"
-        found.append(Instruction(stage, word, " ".join(rest.split())))
-    return found
+        entries.append(Instruction(stage, word, " ".join(rest.split())))
+    return entries
 
 
 def last_stage(word: str) -> list[str]:

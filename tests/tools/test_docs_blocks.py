@@ -29,7 +29,7 @@ REST = {
     " hosts: {mx1: {role: primary}, mx2: {role: primary}}}}\n",
     "profiles": "profiles: {default: {nameservers: [ns1.example.com], mx: [10 mx1.example.com]}}\n",
 }
-KNOWN = {
+FENCE_KINDS = {
     ("console", ""), ("console", OPERATOR),
     ("ini", "rrdns.service"), ("ini", "rrdns.socket"), ("jsonc", ""),
     ("mermaid", ""), ("nft", ""), ("promql", ""), ("sh", ""), ("sh", "install"), ("sh", OPERATOR),
@@ -39,12 +39,12 @@ KNOWN = {
 }  # fmt: skip
 
 
-def blocks(found: list[Fence]) -> pytest.MarkDecorator:
-    return pytest.mark.parametrize("block", found, ids=str)
+def blocks(selected: list[Fence]) -> pytest.MarkDecorator:
+    return pytest.mark.parametrize("block", selected, ids=str)
 
 
 def test_every_block_is_of_a_kind_that_some_test_tries() -> None:
-    assert {(fence.language, fence.word) for fence in ALL} == KNOWN
+    assert {(fence.language, fence.word) for fence in ALL} == FENCE_KINDS
 
 
 @blocks(of("yaml", ""))
@@ -133,7 +133,7 @@ def test_a_zone_fragment_matches_the_shipped_configuration(block: Fence) -> None
     rrsets, problems = parse_zone_file(block.text, str(block), apex, 3600)
     assert problems == []
     config = load(ROOT / "config/delegated-names.yaml").config
-    delegated = {found.owner for found in rrsets if found.rrset.rrtype == 2}
+    delegated = {each.owner for each in rrsets if each.rrset.rrtype == 2}
     assert delegated == set(config.zones)
 
 
@@ -171,6 +171,6 @@ def _check_verb(words: list[str]) -> None:
         below = command.get_command(click.Context(command), words[words.index(verbs[0]) + 1])
         assert below is not None, words
         command = below
-    known = {option for parameter in command.params for option in parameter.opts}
+    options = {option for parameter in command.params for option in parameter.opts}
     rest = words[words.index(verbs[0]) + 1 :]
-    assert {word for word in rest if word.startswith("--")} <= known | {"--help"}
+    assert {word for word in rest if word.startswith("--")} <= options | {"--help"}

@@ -26,11 +26,11 @@ def test_every_file_of_the_state_directory_is_documented() -> None:
         *(ROOT / "rrdns/features").glob("*/*store.py"),
         ROOT / "rrdns/features/dnssec/signed_zone_list.py",
     ]
-    found = re.findall(
+    file_names = re.findall(
         r'"([\w-]+\.(?:json|log|sqlite|zip))"', "".join(path.read_text() for path in sources)
     )
     # index.json is not a state file of its own: it is inside accepted.zip.
-    kept = {*found, "seals", "journals", "sources", "keys"} - {"index.json"}
+    kept = {*file_names, "seals", "journals", "sources", "keys"} - {"index.json"}
     table = (ROOT / "docs/api.md").read_text().partition("| file | has |")[2]
     cells = re.findall(r"^\| (`[^|]+`) \|", table, re.MULTILINE)
     assert set(re.findall(r"`([\w.-]+)/?`", " ".join(cells))) == kept

@@ -39,8 +39,8 @@ def test_a_failing_compiler_ends_a_build_only_where_it_is_required(
     # Restore sys.path afterwards, because setup.py adds its own directory to it.
     monkeypatch.setattr(sys, "path", [*sys.path])
     extensions = runpy.run_path(str(ROOT / "setup.py"))["extensions"]
-    found = extensions({"RRDNS_NATIVE": word, "CC": "true"})
-    assert {extension.optional for extension in found} == {optional}
+    built = extensions({"RRDNS_NATIVE": word, "CC": "true"})
+    assert {extension.optional for extension in built} == {optional}
 
 
 @pytest.mark.slow

@@ -46,7 +46,7 @@ def test_ci_runs_the_quick_and_the_slow_tests_once(require_program: Callable[[st
 def test_help_lists_every_target(require_program: Callable[[str], str]) -> None:
     text = (ROOT / "Makefile").read_text()
     targets = re.findall(r"^([a-z-]+):", text, re.MULTILINE)
-    told = re.findall(r"^make (\S+) +\S", make(require_program, "help"), re.MULTILINE)
-    assert told == targets
+    listed = re.findall(r"^make (\S+) +\S", make(require_program, "help"), re.MULTILINE)
+    assert listed == targets
     phony = re.findall(r"^\.PHONY: (.*)$", text, re.MULTILINE)
     assert set(" ".join(phony).split()) == set(targets)

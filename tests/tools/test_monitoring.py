@@ -102,15 +102,15 @@ def test_every_alert_is_tested() -> None:
 
 @pytest.mark.parametrize(("title", "expression"), EXPRESSIONS)
 def test_every_metric_and_label_exists(title: str, expression: str) -> None:
-    found = SELECTED.findall(expression)
-    assert found, title
-    for metric, selector in found:
+    selectors = SELECTED.findall(expression)
+    assert selectors, title
+    for metric, selector in selectors:
         assert metric in LABELS or metric in OTHERS
         for label in re.findall(r"(\w+)\s*(?:=~|!~|!=|=)", selector):
             assert label in LABELS.get(metric, {"instance", "job"})
-    known = set().union(*(LABELS.get(metric, set()) for metric, _ in found))
+    valid_labels = set().union(*(LABELS.get(metric, set()) for metric, _ in selectors))
     for labels in re.findall(r"\b(?:by|on|group_left)\s*\(([^)]+)\)", expression):
-        assert {label.strip() for label in labels.split(",")} <= known
+        assert {label.strip() for label in labels.split(",")} <= valid_labels
 
 
 def test_the_dashboard_shows_every_error_metric() -> None:

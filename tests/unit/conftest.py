@@ -76,8 +76,8 @@ def stub(config_path: Path) -> Iterator[ControlStub]:
 @pytest.fixture
 async def stage(tmp_path: Path) -> AsyncIterator[Stage]:
     """An rrdns service that is not started yet, with its configuration file and SMTP nodes."""
-    async with set_up(tmp_path) as made:
-        yield made
+    async with set_up(tmp_path) as staged:
+        yield staged
 
 
 @pytest.fixture(params=["python", "native"])

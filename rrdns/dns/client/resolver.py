@@ -154,13 +154,13 @@ class DnsClient:
 
     async def addresses(self, name: Name) -> tuple[str, ...]:
         """Return the addresses of a host, IPv4 first."""
-        found = [each for rrtype in (A, AAAA) for each in await self.rdatas(name, rrtype) or ()]
-        return tuple(str(ipaddress.ip_address(each)) for each in found)
+        addresses = [each for rrtype in (A, AAAA) for each in await self.rdatas(name, rrtype) or ()]
+        return tuple(str(ipaddress.ip_address(each)) for each in addresses)
 
     async def texts(self, name: Name) -> tuple[str, ...] | None:
         """Return a name's TXT records, each with its strings joined; None if the lookup fails."""
-        found = await self.rdatas(name, TXT)
-        return None if found is None else tuple(map(_joined, found))
+        records = await self.rdatas(name, TXT)
+        return None if records is None else tuple(map(_joined, records))
 
     async def _send(
         self, question: bytes, rrtype: int, where: Endpoint, seconds: float
@@ -173,11 +173,11 @@ class DnsClient:
 
 
 def _joined(rdata: bytes) -> str:
-    found, index = b"", 0
+    joined, index = b"", 0
     while index < len(rdata):
-        found += rdata[index + 1 : index + 1 + rdata[index]]
+        joined += rdata[index + 1 : index + 1 + rdata[index]]
         index += 1 + rdata[index]
-    return found.decode("utf-8", "replace")
+    return joined.decode("utf-8", "replace")
 
 
 Key = TypeVar("Key")
@@ -189,15 +189,15 @@ class SharedCache(Generic[Key, Value]):
 
     def __init__(self, work_out: Callable[[Key], Coroutine[None, None, Value]]) -> None:
         self._work_out = work_out
-        self._found: OrderedDict[Key, asyncio.Task[Value]] = OrderedDict()
+        self._tasks: OrderedDict[Key, asyncio.Task[Value]] = OrderedDict()
 
     async def get(self, key: Key) -> Value:
         """Return the cached result for a key, computing it on first use."""
-        task = self._found.get(key)
+        task = self._tasks.get(key)
         if task is None:
-            task = self._found[key] = asyncio.create_task(self._work_out(key))
-            if len(self._found) > _REMEMBERED:
-                self._found.popitem(last=False)
+            task = self._tasks[key] = asyncio.create_task(self._work_out(key))
+            if len(self._tasks) > _REMEMBERED:
+                self._tasks.popitem(last=False)
         # Cancelling one caller must not cancel the task that other callers await.
         return await asyncio.shield(task)
 
@@ -207,11 +207,11 @@ def system_resolvers(file: str = "/etc/resolv.conf") -> tuple[Endpoint, ...]:
 
     Invalid addresses are skipped, as the C library does (resolv.conf(5)).
     """
-    found = []
+    resolvers = []
     with contextlib.suppress(OSError):
         for line in Path(file).read_text("utf-8", "replace").splitlines():
             match line.split():
                 case ["nameserver", address, *_]:
                     with contextlib.suppress(ValueError):
-                        found.append(Endpoint(str(ipaddress.ip_address(address)), 53))
-    return tuple(found) or (Endpoint("127.0.0.1", 53),)
+                        resolvers.append(Endpoint(str(ipaddress.ip_address(address)), 53))
+    return tuple(resolvers) or (Endpoint("127.0.0.1", 53),)

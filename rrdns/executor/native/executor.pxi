@@ -21,7 +21,7 @@ cdef class _Edition:
         self, NativeTable table, NativeLimits limits, _Edition before, uint32_t stagger, list moves,
     ):
         cdef tuple rotors = table.table.rotors
-        cdef move_on_t *made
+        cdef move_on_t *moved
         cdef uint32_t *places
         cdef Py_ssize_t index, place
         self.table = table
@@ -34,18 +34,18 @@ cdef class _Edition:
         self.raw.rotor_count = len(rotors)
         self.raw.rotors = <rotor_t *> self.arena.take(len(rotors) * sizeof(rotor_t))
         self.raw.starts = <uint64_t *> self.arena.take(len(rotors) * sizeof(uint64_t))
-        made = <move_on_t *> self.arena.take(len(moves) * sizeof(move_on_t))
+        moved = <move_on_t *> self.arena.take(len(moves) * sizeof(move_on_t))
         for index, (number, old, positions) in enumerate(moves):
-            made[index].number = number
-            made[index].count = len(rotors[number].leads)
-            made[index].before = old
-            made[index].turn = stagger
-            made[index].position_count = len(positions)
+            moved[index].number = number
+            moved[index].count = len(rotors[number].leads)
+            moved[index].before = old
+            moved[index].turn = stagger
+            moved[index].position_count = len(positions)
             places = <uint32_t *> self.arena.take(len(positions) * sizeof(uint32_t))
             for place, position in enumerate(positions):
                 places[place] = position
-            made[index].positions = places
-        self.raw.moved = made
+            moved[index].positions = places
+        self.raw.moved = moved
         self.raw.moved_count = len(moves)
 
     cdef void add_leads(self, object leads, object numbers) except *:
@@ -100,9 +100,9 @@ cdef class NativeExecutor:
     cdef void _offer(self, NativeTable table, NativeLimits limits) except *:
         cdef _Edition newest = self._editions[-1]
         cdef list moves = [] if table is newest.table else table.moves(newest.table, self)
-        cdef _Edition made = _Edition(table, limits, newest, self._stagger, moves)
-        self._editions.append(made)
-        publish_edition(&newest.raw.newer, &made.raw)
+        cdef _Edition edition = _Edition(table, limits, newest, self._stagger, moves)
+        self._editions.append(edition)
+        publish_edition(&newest.raw.newer, &edition.raw)
         self.release()
 
     def release(self):
@@ -175,10 +175,10 @@ cdef class NativeExecutor:
             raise ValueError("a reply has a header")
         read_packet(self.state, &self.state.own, packet, len(packet))
         self.state.asked = &self.state.own
-        memset(&self.state.found, 0, sizeof(found_t))
+        memset(&self.state.hit, 0, sizeof(found_t))
         if self.state.own.code == 0:
             # The responder made this reply; look the name up only to get its rate-limit key.
-            find_entry(self.state.edition.table, &self.state.own, &self.state.found)
+            find_entry(self.state.edition.table, &self.state.own, &self.state.hit)
         buffer = copy_of(reply, len(reply))
         size = limit_reply(
             self.state, buffer, len(reply), <const uint8_t *> client, len(client), now
@@ -206,21 +206,21 @@ cdef class NativeExecutor:
 
     def limited(self):
         cdef Py_ssize_t index
-        found = {}
+        counts = {}
         for index, action in enumerate(("dropped", "slipped")):
             if number := counted(&self.state.limited[index]):
-                found[action] = number
-        return found
+                counts[action] = number
+        return counts
 
     def answered(self):
         cdef Py_ssize_t index = 0, slot
-        found = {}
+        counts = {}
         for label, rcode in TALLY_KEYS:
             for slot in range(SLOT_COUNT):
                 if number := counted(&self.state.counts[index + slot]):
-                    found[label, rcode, slot] = number
+                    counts[label, rcode, slot] = number
             index += SLOT_COUNT
-        return found
+        return counts
 
     def leads(self):
         # Copy the rotation state first: another thread may free old tables while this runs.

@@ -23,7 +23,7 @@ cdef uint32_t limit_reply(
     cdef bint passes
     if limits == NULL or has_client(limits.exempt, client, client_octets):
         return size
-    account = account_of(limits, &state.found, reply, size, client, client_octets, now)
+    account = account_of(limits, &state.hit, reply, size, client, client_octets, now)
     passes = has_credit(account, limits.per_second, now)
     if limits.all_per_second:
         total = total_of(limits, client, client_octets, now)
@@ -54,13 +54,13 @@ cdef bint has_client(
 
 
 cdef account_t *account_of(
-    limits_t *limits, const found_t *found, const uint8_t *reply, uint32_t size,
+    limits_t *limits, const found_t *hit, const uint8_t *reply, uint32_t size,
     const uint8_t *client, uint32_t client_octets, int64_t now,
 ) noexcept nogil:
     """Return the token bucket for this client prefix and this kind of reply."""
     cdef uint8_t key[LONGEST_ACCOUNT]
     cdef uint32_t octets = write_prefix(key, client, client_octets)
-    octets += write_kind(key + octets, found, reply, size)
+    octets += write_kind(key + octets, hit, reply, size)
     return claimed(limits.accounts, hash_of(key, octets), limits.per_second, now)
 
 
@@ -99,7 +99,7 @@ cdef account_t *claimed(
 
 
 cdef uint32_t write_kind(
-    uint8_t *to, const found_t *found, const uint8_t *reply, uint32_t size,
+    uint8_t *to, const found_t *hit, const uint8_t *reply, uint32_t size,
 ) noexcept nogil:
     """Write the reply's part of the token bucket key (see `rate_limit`); return its size."""
     cdef uint32_t start = HEADER, end = end_of_name(reply, HEADER, size)
@@ -109,16 +109,16 @@ cdef uint32_t write_kind(
     if reply[5] == 0 or end == 0 or end > HEADER + MAX_NAME or end + 4 > size:
         return 1
     if not (reply[6] | reply[7]) and reply[8] | reply[9] and reply[end + 4] >= POINTER:
-        if found.apex != NULL and found.apex.entry_count and found.apex.entries[0].is_template:
+        if hit.apex != NULL and hit.apex.entry_count and hit.apex.entries[0].is_template:
             # A filtered domain: all domains of a profile share one key for negative answers.
-            memcpy(to, &found.apex, sizeof(found.apex))
-            return sizeof(found.apex)
+            memcpy(to, &hit.apex, sizeof(hit.apex))
+            return sizeof(hit.apex)
         # Key on the zone: the first authority record's owner points to it in the question.
         start = min(load16(reply + end + 4) & 0x3FFF, end)
     else:
         end += 4
-        if found.wildcard_at:
-            start += found.wildcard_at
+        if hit.wildcard_at:
+            start += hit.wildcard_at
             to[0] = 1
             to[1] = ord(b"*")
             lower(to + 2, reply + start, end - start)

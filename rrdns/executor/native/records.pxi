@@ -11,30 +11,30 @@ cdef struct writer_t:
 
 
 cdef bint has_made(
-    found_t *found, const asked_t *asked, uint32_t size, uint32_t answers, uint32_t authorities,
+    found_t *hit, const asked_t *asked, uint32_t size, uint32_t answers, uint32_t authorities,
     bint is_missing,
 ) noexcept nogil:
-    """Wrap the records written to `found.octets` in an entry, and make it the lookup's result."""
+    """Wrap the records written to `hit.octets` in an entry, and make it the lookup's result."""
     cdef uint32_t index
     cdef uint8_t *head
-    memset(&found.made, 0, sizeof(entry_t))
+    memset(&hit.own_entry, 0, sizeof(entry_t))
     for index in range(4):
-        head = found.made.heads[index]
+        head = hit.own_entry.heads[index]
         head[0] = 0x84 | (index & 1)    # set the QR and AA flags, and copy RD
         head[1] = RCODE_NXDOMAIN if is_missing else 0
         head[3] = 1
         store16(head + 4, answers)
         store16(head + 6, authorities)
         head[9] = index >> 1
-    found.body.octets = found.octets
-    found.body.size = size
-    found.body.answers = 0
-    found.made.rrtype = asked.rrtype
-    found.made.rcode_tally = nxdomain_tally if is_missing else 0
-    found.made.rotor = -1
-    found.made.bodies = &found.body
-    found.made.body_count = 1
-    found.entry = &found.made
+    hit.body.octets = hit.octets
+    hit.body.size = size
+    hit.body.answers = 0
+    hit.own_entry.rrtype = asked.rrtype
+    hit.own_entry.rcode_tally = nxdomain_tally if is_missing else 0
+    hit.own_entry.rotor = -1
+    hit.own_entry.bodies = &hit.body
+    hit.own_entry.body_count = 1
+    hit.entry = &hit.own_entry
     return True
 
 
@@ -53,16 +53,16 @@ cdef bint write_absence(
 
 
 cdef bint write_set(
-    writer_t *writer, const asked_t *asked, const uint8_t *found, const uint8_t *owner,
+    writer_t *writer, const asked_t *asked, const uint8_t *rrset, const uint8_t *owner,
     uint32_t size, uint32_t ttl,
 ) noexcept nogil:
     """Write an RRset as `rrdns.dns.message` does; return False if it does not fit."""
-    cdef uint32_t count = load16(found + 6), octets, length_at, pointer
-    cdef uint32_t rrtype = load16(found)
-    cdef const uint8_t *rdata = found + SET_HEAD
+    cdef uint32_t count = load16(rrset + 6), octets, length_at, pointer
+    cdef uint32_t rrtype = load16(rrset)
+    cdef const uint8_t *rdata = rrset + SET_HEAD
     cdef uint8_t *to
     pointer = pointer_to(writer, asked, owner, size)
-    if pointer == 0 or load32(found + 8) + RECORD_HEAD * count + writer.size > MADE_OCTETS:
+    if pointer == 0 or load32(rrset + 8) + RECORD_HEAD * count + writer.size > MADE_OCTETS:
         return False
     while count:
         octets = load16(rdata)

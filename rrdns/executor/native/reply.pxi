@@ -31,22 +31,22 @@ cdef int32_t execute_read(
     if asked.code:
         return asked.code
     if rare(asked.rrclass != CLASS_IN) or not find_entry(
-        state.edition.table, asked, &state.found
+        state.edition.table, asked, &state.hit
     ):
         return MISS
     if rare(is_of_signing(asked.rrtype)) and state.edition.table.is_signed:
         # The table has only some DNSSEC records, so its NODATA entry would be wrong for them.
-        if state.found.entry.rrtype != asked.rrtype:
+        if state.hit.entry.rrtype != asked.rrtype:
             return MISS
-    return write_reply(state, &state.found, buffer, capacity, client, client_octets, slot)
+    return write_reply(state, &state.hit, buffer, capacity, client, client_octets, slot)
 
 
 cdef inline int32_t write_reply(
-    executor_t *state, const found_t *found, uint8_t *buffer, uint32_t capacity,
+    executor_t *state, const found_t *hit, uint8_t *buffer, uint32_t capacity,
     const uint8_t *client, uint32_t client_octets, uint32_t slot,
 ) noexcept nogil:
     cdef const asked_t *asked = state.asked
-    cdef const entry_t *entry = found.entry
+    cdef const entry_t *entry = hit.entry
     cdef const table_t *table = state.edition.table
     cdef const body_t *body = entry.bodies
     cdef bint tells_why = entry == table.refused
@@ -57,12 +57,12 @@ cdef inline int32_t write_reply(
     cdef bint is_truncated
     if rare(entry.presigned != NULL):
         presignature = find_presignature(
-            &table.presignatures, entry.presigned, asked, found.apex_at
+            &table.presignatures, entry.presigned, asked, hit.apex_at
         )
         if presignature == NULL:
             return MISS
         body_size = entry.presigned.size + entry.presigned.apexes * (
-            asked.name_octets - found.apex_at
+            asked.name_octets - hit.apex_at
         )
     if entry.rotor >= 0:
         body = &entry.bodies[state.edition.rotors[entry.rotor].position]
@@ -85,11 +85,11 @@ cdef inline int32_t write_reply(
         buffer[11] = asked.has_opt
     else:
         if rare(presignature != NULL):
-            write_presigned(buffer + rest, entry.presigned, presignature, asked, found.apex_at)
+            write_presigned(buffer + rest, entry.presigned, presignature, asked, hit.apex_at)
         else:
             memcpy(buffer + rest, body.octets, body_size)
             if entry.is_template:
-                move_pointers(entry, asked, found.apex_at, buffer + rest)
+                move_pointers(entry, asked, hit.apex_at, buffer + rest)
         rest += body_size
     if asked.has_opt:
         write_opt(buffer + rest, opt_size, table, state, client, client_octets, slot, tells_why)

@@ -26,7 +26,7 @@ class Alert:
     - `began`: when the condition first held, in Unix seconds.
     - `held_seconds`: how long the condition has held.
     - `away_seconds`: how long the condition has been clear.
-    - `told`: the ID of the notification group in which the alert fired; None while it is pending.
+    - `group`: the ID of the notification group in which the alert fired; None while it is pending.
     - `sent_as`: the server's name in that notification; empty while the alert is pending.
     - `sent_at`: when the firing alert was last sent, in Unix seconds.
     """
@@ -36,7 +36,7 @@ class Alert:
     began: float
     held_seconds: float = 0.0
     away_seconds: float = 0.0
-    told: str | None = None
+    group: str | None = None
     sent_as: str = ""
     sent_at: float = 0.0
 
@@ -80,19 +80,19 @@ def advance_alerts(
         if key in holding:
             continue
         away = old.away_seconds + passed_seconds
-        if old.told is not None:
+        if old.group is not None:
             alerts[key] = replace(old, away_seconds=old.away_seconds if key in unsure else away)
         elif away < CALM_SECONDS and (key in unsure or away < after_seconds(key)):
             alerts[key] = replace(old, away_seconds=away)
     waiting = {
         key: after_seconds(key) - each.held_seconds
         for key, each in alerts.items()
-        if each.told is None and key in holding
+        if each.group is None and key in holding
     }
     leaving = {
         key: CALM_SECONDS - each.away_seconds
         for key, each in alerts.items()
-        if each.told is not None and each.away_seconds
+        if each.group is not None and each.away_seconds
     }
     begun = tuple(alerts[key] for key in _due(waiting))
     ended = tuple(alerts.pop(key) for key in _due(leaving))
@@ -107,7 +107,7 @@ def groups_to_repeat(
         return set()
     # A clock that is set back must not hold up the reminders.
     due = (each for each in alerts if abs(unix_now - each.sent_at) >= repeat_seconds)
-    return {each.told for each in due if each.told is not None}
+    return {each.group for each in due if each.group is not None}
 
 
 def renamed(alerts: Mapping[Key, Alert], instance: str) -> dict[Key, Alert]:
@@ -122,7 +122,7 @@ def is_worth_keeping(now: Mapping[Key, Alert], kept: Mapping[Key, Alert]) -> boo
     `kept` is the saved state. A crash may lose up to a fifth of an alert's accumulated time, so
     that an alert with a delay of one day does not cause writes all day long.
     """
-    if any(each.told is None and key not in now for key, each in kept.items()):
+    if any(each.group is None and key not in now for key, each in kept.items()):
         return True
     counted = {key: _counted_seconds(each) for key, each in kept.items()}
     return any(
@@ -133,7 +133,7 @@ def is_worth_keeping(now: Mapping[Key, Alert], kept: Mapping[Key, Alert]) -> boo
 
 def _counted_seconds(alert: Alert) -> float:
     """Return how long a pending alert's condition has held, or a firing alert's has been clear."""
-    return alert.held_seconds if alert.told is None else alert.away_seconds
+    return alert.held_seconds if alert.group is None else alert.away_seconds
 
 
 def _due(left_seconds: Mapping[Key, float]) -> list[Key]:

@@ -159,7 +159,7 @@ class Alerts(Component):
         if not self._queues:
             return None
         return AlertStatus(
-            tuple(each for each in self._alerts.values() if each.told is not None),
+            tuple(each for each in self._alerts.values() if each.group is not None),
             tuple(queue.state for queue in self._queues.values()),
         )
 
@@ -277,15 +277,15 @@ def _judge(
     alerts = dict(change.alerts)
     for each in change.begun:
         own_group = group if sharing.is_ours(each.key) else ""
-        alerts[each.key] = replace(each, told=own_group, sent_as=view.name, sent_at=view.unix_now)
+        alerts[each.key] = replace(each, group=own_group, sent_as=view.name, sent_at=view.unix_now)
     for group, ended in groupby(sorted(ours(change.ended), key=_group), key=_group):
         # Receivers close an incident when its group is resolved, so include the group's alerts that
         # are still firing.
-        firing = ours(each for each in change.alerts.values() if each.told == group)
+        firing = ours(each for each in change.alerts.values() if each.group == group)
         messages.append(conditions.message(view, firing, group, resolved=list(ended)))
     holding = [alerts[key] for key in results.values]
     for group in sorted(groups_to_repeat(holding, repeat_seconds, view.unix_now)):
-        firing = [each for each in alerts.values() if each.told == group]
+        firing = [each for each in alerts.values() if each.group == group]
         alerts |= {each.key: replace(each, sent_at=view.unix_now) for each in firing}
         if repeated := ours(firing):
             messages.append({**conditions.message(view, repeated, group), "reminder": True})
@@ -293,4 +293,4 @@ def _judge(
 
 
 def _group(alert: Alert) -> str:
-    return alert.told or ""
+    return alert.group or ""

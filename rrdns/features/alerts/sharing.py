@@ -16,7 +16,7 @@ def sent_by_this_server(
     alerts: Mapping[Key, Alert], is_shared: Callable[[str], bool]
 ) -> frozenset[str]:
     """Return the cluster-wide names of the shared alerts that this server marks as sent."""
-    sent = (key for key, each in alerts.items() if each.told and is_shared(key[0]))
+    sent = (key for key, each in alerts.items() if each.group and is_shared(key[0]))
     return frozenset(map(common_name, sent))
 
 
@@ -100,8 +100,8 @@ class Sharing:
             return alerts
         sent_by_peers, group = self._cluster.sent_alerts, f"{self._unix_now:.3f}"
         return {
-            key: replace(each, told=group, sent_at=self._unix_now)
-            if each.told is None
+            key: replace(each, group=group, sent_at=self._unix_now)
+            if each.group is None
             and self._is_shared(key[0])
             and common_name(key) in sent_by_peers
             and (has_returned or not self.is_ours(key))

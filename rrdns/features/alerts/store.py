@@ -35,7 +35,7 @@ class AlertFile:
                 "began": each.began,
                 "held_seconds": each.held_seconds,
                 "away_seconds": each.away_seconds,
-                "told": each.told,
+                "told": each.group,
                 "told_as": each.sent_as,
                 "sent_at": each.sent_at,
             }
@@ -64,7 +64,7 @@ def _restored(entry: Mapping[str, Any]) -> Alert:
         float(entry["held_seconds"]),
         # Files from older releases have no `away_seconds`.
         float(entry.get("away_seconds", 0.0)),
-        told=None if group is None else str(group),
+        group=None if group is None else str(group),
         # Files from older releases have no `sent_as`: take the server's name from the label
         # `instance`.
         sent_as=str(entry.get("told_as", dict(labels).get("instance", ""))),

@@ -14,7 +14,7 @@ class Ballot:
 
     - `wakes`: the targets that the other members should check immediately.
     - `seen`: the etcd revision up to which this member has applied all overrides.
-    - `told`: the cluster-wide names of the alerts that this member has sent.
+    - `sent_alerts`: the cluster-wide names of the alerts that this member has sent.
     - `damped`: the targets that this member's flap damping would keep out of DNS.
     """
 
@@ -22,16 +22,16 @@ class Ballot:
         self.votes: Mapping[TargetKey, Verdict] = {}
         self.wakes: set[TargetKey] = set()
         self.seen = 0
-        self.told: frozenset[str] = frozenset()
+        self.sent_alerts: frozenset[str] = frozenset()
         self.damped: frozenset[TargetKey] = frozenset()
         self._keys = keys
         self._name = name
         self._written: Mapping[TargetKey, Verdict] = {}
         self._written_notes: Mapping[str, bytes] = {}
 
-    def resend_all(self, known: Iterable[TargetKey] = ()) -> None:
-        """Have the next write send all keys; `known` are targets with an outdated vote in etcd."""
-        self._written = dict.fromkeys(known, Verdict.UNKNOWN)
+    def resend_all(self, outdated: Iterable[TargetKey] = ()) -> None:
+        """Have the next write send all keys; `outdated` are targets with an old vote in etcd."""
+        self._written = dict.fromkeys(outdated, Verdict.UNKNOWN)
         self._written_notes = {}
 
     async def write(self, etcd: Etcd, lease: int) -> None:
@@ -39,7 +39,9 @@ class Ballot:
         votes, written, wakes = self.votes, self._written, self.wakes.copy()
         notes = {
             self._keys.seen(self._name): str(self.seen).encode(),
-            self._keys.told(self._name): " ".join(sorted(self.told)[:_MAX_SENT_ALERTS]).encode(),
+            self._keys.sent_alerts(self._name): " ".join(
+                sorted(self.sent_alerts)[:_MAX_SENT_ALERTS]
+            ).encode(),
             self._keys.damped(self._name): " ".join(
                 map(target_text, sorted(self.damped)[:_MAX_DAMPED])
             ).encode(),

@@ -60,7 +60,7 @@ class Keys(NamedTuple):
         """Return the key for the revision up to which a member has applied all overrides."""
         return f"{self.root}seen/{name}"
 
-    def told(self, name: str) -> str:
+    def sent_alerts(self, name: str) -> str:
         """Return the key that lists the alerts that a member sent for the cluster."""
         return f"{self.root}told/{name}"
 

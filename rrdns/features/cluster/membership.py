@@ -129,13 +129,13 @@ class Membership:
 
     def publish_sent_alerts(self, alerts: frozenset[str]) -> None:
         """Publish the alerts that this member has sent on behalf of the cluster."""
-        if alerts != self._ballot.told:
-            self._ballot.told = alerts
+        if alerts != self._ballot.sent_alerts:
+            self._ballot.sent_alerts = alerts
             self._to_write.set()
 
     async def share(self, overrides: Records, seconds: float) -> str | None:
         """Publish overrides and wait up to `seconds` for etcd; return the error, or None."""
-        self.overrides.known.update(overrides)
+        self.overrides.applied.update(overrides)
         self._to_write.set()
         try:
             async with asyncio.timeout(seconds if self.connected else 0.0):

@@ -80,16 +80,16 @@ class Reconciliation(NamedTuple):
     write: dict[Place, Record]
 
 
-def settle(known: Records, synced: Records, stored: Records) -> Reconciliation:
-    """Reconcile the local overrides (`known`) with those in etcd (`stored`).
+def settle(applied: Records, synced: Records, stored: Records) -> Reconciliation:
+    """Reconcile the local overrides (`applied`) with those in etcd (`stored`).
 
     `synced` is the content of etcd when it was last seen. If only etcd changed, its record wins; if
     both sides changed, the later stamp wins. A record missing from etcd is written again: it must
     have been lost, because lifting an override writes an ``auto`` record.
     """
     follow, write = {}, {}
-    for place in {**known, **stored}:
-        ours, theirs = known.get(place), stored.get(place)
+    for place in {**applied, **stored}:
+        ours, theirs = applied.get(place), stored.get(place)
         if ours is None:
             follow[place] = stored[place]
         elif theirs is None:

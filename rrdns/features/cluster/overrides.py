@@ -10,13 +10,13 @@ from rrdns.selection.overrides import Place
 class SharedOverrides:
     """The latest override for each node or role, locally and in etcd.
 
-    - `known`: the records that this server applies.
+    - `applied`: the records that this server applies.
     - `synced`: the records last seen in etcd.
     - `revisions`: the etcd revision of each record's key, or 0 if the key is absent.
     """
 
     def __init__(self) -> None:
-        self.known: dict[Place, Record] = {}
+        self.applied: dict[Place, Record] = {}
         self.synced: dict[Place, Record] = {}
         self.revisions: dict[Place, int] = {}
         # The records whose write to etcd is in flight.
@@ -31,9 +31,9 @@ class SharedOverrides:
 
         A record is yielded repeatedly until the caller reports a successful write with `note`.
         """
-        for place, record in list(self.known.items()):
+        for place, record in list(self.applied.items()):
             # Stop retrying if a newer override replaced this one during the write.
-            while self.known[place] is record and not record.is_same(self.synced.get(place)):
+            while self.applied[place] is record and not record.is_same(self.synced.get(place)):
                 self._sent[place] = record
                 yield place, record, self.revisions.get(place, 0)
                 self._sent.pop(place, None)
@@ -52,7 +52,7 @@ class SharedOverrides:
         """Schedule synced records for rewriting with their current age and remaining time."""
         for place, record in records.items():
             if record.is_same(self.synced.get(place)):
-                self.known[place] = record
+                self.applied[place] = record
                 del self.synced[place]
 
     def follow(self, text: str, item: Item | None) -> tuple[Place, Record] | None:
@@ -63,11 +63,11 @@ class SharedOverrides:
             # revision.
             return None
         record = self.note(place, item)
-        own_records = self.known.get(place), self._sent.get(place)
+        own_records = self.applied.get(place), self._sent.get(place)
         # Ignore the echo of our own write, even if a newer local override exists by now.
         if record is None or any(map(record.is_same, own_records)):
             return None
-        self.known[place] = record
+        self.applied[place] = record
         return place, record
 
     def catch_up(self, items: Mapping[str, Item]) -> Records:
@@ -85,6 +85,6 @@ class SharedOverrides:
             for place, record in synced.items()
             if self.revisions.get(place, 0) >= revisions.get(place, 0)
         }
-        new = settle(self.known, since, self.synced).follow
-        self.known.update(new)
+        new = settle(self.applied, since, self.synced).follow
+        self.applied.update(new)
         return new

@@ -14,7 +14,7 @@ class Pool:
     """The members and their votes as stored in etcd, by member name.
 
     - `seen`: the etcd revision up to which each member has applied all overrides.
-    - `told`: the cluster-wide names of the alerts that each member has sent.
+    - `sent_alerts`: the cluster-wide names of the alerts that each member has sent.
     - `damped`: the targets that each member's flap damping would keep out of DNS.
     - `left`: the former members, with the Unix time when each left.
     """
@@ -23,7 +23,7 @@ class Pool:
         self.members: dict[str, Member] = {}
         self.votes: dict[str, dict[TargetKey, Verdict]] = {}
         self.seen: dict[str, int] = {}
-        self.told: dict[str, frozenset[str]] = {}
+        self.sent_alerts: dict[str, frozenset[str]] = {}
         self.damped: dict[str, frozenset[TargetKey]] = {}
         self.left: dict[str, float] = {}
 
@@ -62,7 +62,7 @@ class Pool:
                 self.seen[rest] = int(item.value)
         elif kind == "told":
             names = b"" if item is None else item.value
-            self.told[rest] = frozenset(names.decode("ascii", "replace").split())
+            self.sent_alerts[rest] = frozenset(names.decode("ascii", "replace").split())
         elif kind == "damped":
             texts = (b"" if item is None else item.value).decode("ascii", "replace").split()
             self.damped[rest] = frozenset(filter(None, map(read_target, texts)))

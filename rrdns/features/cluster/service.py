@@ -130,7 +130,7 @@ class ClusterMember(Component):
             # otherwise this server would end the missing ones on all servers.
             kept = NOTHING
         overrides = self._operator_overrides.current
-        membership.overrides.known.update(implied(kept.known, overrides, name, time.time()))
+        membership.overrides.applied.update(implied(kept.applied, overrides, name, time.time()))
         membership.overrides.synced.update(kept.synced)
         membership.overrides.revisions.update(kept.revisions)
         self._shared = membership.overrides
@@ -274,7 +274,7 @@ class ClusterMember(Component):
         membership = self._membership
         if membership is None:
             return "this server has left the cluster"
-        error = await membership.share(dict(membership.overrides.known), _SHARE_SECONDS)
+        error = await membership.share(dict(membership.overrides.applied), _SHARE_SECONDS)
         return error or "; ".join(await self.missing()) or None
 
     async def missing(self) -> tuple[str, ...]:
@@ -325,7 +325,7 @@ class ClusterMember(Component):
                 membership.refresh(
                     {
                         place: refreshed(shared, current[place].since, left(place), time.time())
-                        for place, shared in membership.overrides.known.items()
+                        for place, shared in membership.overrides.applied.items()
                         if shared.left_seconds is not None and place in current
                     }
                 )
@@ -339,7 +339,7 @@ class ClusterMember(Component):
         if overrides is None:
             return NOTHING
         return SavedOverrides(
-            dict(overrides.known), dict(overrides.synced), dict(overrides.revisions)
+            dict(overrides.applied), dict(overrides.synced), dict(overrides.revisions)
         )
 
     # --- the cluster state for the HTTP endpoints -----------------------------------------------
@@ -367,5 +367,5 @@ class ClusterMember(Component):
             ),
             left=self._left(_RESTART_SECONDS),
             why=membership.trouble,
-            sent_alerts=frozenset().union(*membership.pool.told.values()),
+            sent_alerts=frozenset().union(*membership.pool.sent_alerts.values()),
         )

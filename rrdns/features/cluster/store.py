@@ -12,12 +12,12 @@ from rrdns.store.json_files import restored, write_json
 class SavedOverrides(NamedTuple):
     """The saved state of the shared overrides.
 
-    - `known`: the records that this server applies.
+    - `applied`: the records that this server applies.
     - `synced`: the records last seen in etcd.
     - `revisions`: the etcd revisions of the records in `synced`.
     """
 
-    known: Records
+    applied: Records
     synced: Records
     revisions: Mapping[Place, int]
 
@@ -34,7 +34,7 @@ class SharedOverridesFile:
     def save(self, kept: SavedOverrides) -> None:
         """Write the state of the shared overrides to the file. Raises OSError."""
         document = {
-            "known": encode_all(kept.known),
+            "known": encode_all(kept.applied),
             "synced": encode_all(kept.synced),
             "revisions": {place_text(place): at for place, at in kept.revisions.items()},
         }
@@ -45,11 +45,11 @@ class SharedOverridesFile:
         return restored(self.path, _kept) or NOTHING
 
 
-def _kept(found: Mapping[str, Any]) -> SavedOverrides:
+def _kept(document: Mapping[str, Any]) -> SavedOverrides:
     # Files of earlier versions have no revisions.
     revisions = {
         place: int(at)
-        for text, at in found.get("revisions", {}).items()
+        for text, at in document.get("revisions", {}).items()
         if (place := place_of(text)) is not None
     }
-    return SavedOverrides(decode_all(found["known"]), decode_all(found["synced"]), revisions)
+    return SavedOverrides(decode_all(document["known"]), decode_all(document["synced"]), revisions)

@@ -122,15 +122,15 @@ def _host_entry(host: Host, probed: list[AddressResult], ages: Ages) -> dict[str
     }
 
 
-def _lines(host: Host, found: list[AddressResult], ages: Ages) -> Iterator[str]:
+def _lines(host: Host, results: list[AddressResult], ages: Ages) -> Iterator[str]:
     name, unused = to_text(host.name), []
     yield name
     for record in host.tlsa:
-        users = [str(shown) for shown in found if record in shown.records]
+        users = [str(shown) for shown in results if record in shown.records]
         yield f"  {tlsa_text(record)}: {', '.join(users) or 'matches no node'}"
         if not users:
             unused.append(record)
-    for shown in found:
+    for shown in results:
         if not shown.has_certificate:
             yield f"  {shown}: no certificate to compare ({shown.result.reason})"
         elif not shown.records:

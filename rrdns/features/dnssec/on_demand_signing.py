@@ -24,9 +24,9 @@ class OnDemandSigner:
         self._executor: PythonExecutor | None = None
 
     @property
-    def made(self) -> int:
+    def signature_count(self) -> int:
         """The number of domains whose signatures were computed at query time."""
-        return 0 if self._task is None else self._task.made
+        return 0 if self._task is None else self._task.signature_count
 
     def answer(
         self, packet: bytes, query: Query, slot: int, client: bytes, unix_now: int

@@ -55,7 +55,7 @@ class Presigner:
 class Task:
     """The presigning work for one snapshot: its domains, and a presigner for each profile.
 
-    `made` counts the presignatures that were computed on demand for a query.
+    `signature_count` counts the presignatures that were computed on demand for a query.
     """
 
     def __init__(self, snapshot: Snapshot) -> None:
@@ -66,7 +66,7 @@ class Task:
             if name in snapshot.signed
         }
         self._signed = snapshot.signed
-        self.made = 0
+        self.signature_count = 0
 
     def presigner(self, name: Name) -> Presigner | None:
         """Return the presigner for a domain, or None if its signatures are not precomputed.
@@ -117,7 +117,7 @@ class Task:
         presignature = queried.get(name)
         if presignature is None or not presigner.is_current(name, presignature):
             presignature = presigner.presignature(name)
-            self.made += 1
+            self.signature_count += 1
             if len(queried) < MAX_QUERIED:
                 queried[name] = presignature
         return presignature

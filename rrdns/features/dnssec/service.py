@@ -113,7 +113,7 @@ class Signing(Component):
     ) -> None:
         self.failures = 0
         self._presignatures = presignatures
-        self._made_before = 0
+        self._earlier_signatures = 0
         self._exposed: set[str] = set()
         self.current = Signings()
         self._config: Config | None = None
@@ -176,7 +176,9 @@ class Signing(Component):
         if self._prepared is not None and self._prepared[0] is config:
             before, problems = self._signers(), self.current.troubles
             self.current = self._prepared[1]
-            self._made_before += sum(signer.made for signer in before - self._signers())
+            self._earlier_signatures += sum(
+                signer.signature_count for signer in before - self._signers()
+            )
             self._log_problems(problems)
         self._config, self._prepared = config, None
         self._adopted.set()
@@ -196,7 +198,7 @@ class Signing(Component):
     @property
     def signatures(self) -> int:
         """The number of signatures since the start."""
-        return self._made_before + sum(signer.made for signer in self._signers())
+        return self._earlier_signatures + sum(signer.signature_count for signer in self._signers())
 
     def _signers(self) -> set[Signer]:
         signers = (signed.signer for signed in self.current.signed.values())

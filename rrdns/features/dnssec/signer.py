@@ -109,7 +109,7 @@ class Signer:
         self.terms = terms
         self.ring = KeyRing.of(terms.keys, terms.now)
         # How many signatures were made, for the metrics.
-        self.made = 0
+        self.signature_count = 0
         self.asked: dict[Name, bytes | None] = {}
         self._remembered: dict[tuple[Name, RRset], tuple[bytes, ...]] = {}
 
@@ -154,7 +154,7 @@ class Signer:
                 draft.start(depth, times) + apex + draft.sign(apex, depth, times)
                 for draft in drafts
             )
-            self.made += len(signatures)
+            self.signature_count += len(signatures)
             if len(self._remembered) >= _MAX_REMEMBERED:
                 self._remembered.clear()
             self._remembered[owner, rrset] = signatures
@@ -195,7 +195,7 @@ class Series:
                 for key in self._signer.keys_for(rrset.rrtype)
             ]
         times, depth = self._signer.times(apex), len(labels(apex))
-        self._signer.made += len(drafts)
+        self._signer.signature_count += len(drafts)
         return times + b"".join([draft.sign(apex, depth, times) for draft in drafts])
 
     def sign_all(self, apexes: Sequence[Name], call: Callable[..., list[bytes]]) -> list[bytes]:
@@ -203,7 +203,7 @@ class Series:
 
         `call(function, *arguments)` runs the work, possibly in another process.
         """
-        self._signer.made += self.count * len(apexes)
+        self._signer.signature_count += self.count * len(apexes)
         return call(_sign_all, self._signer.terms, self._rrsets, apexes)
 
 

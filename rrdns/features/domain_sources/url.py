@@ -113,7 +113,7 @@ class WebFetcher(Fetcher):
         self._page = page
         scheme, self._user, place = urls.parts(page.url)
         self._url = f"{scheme}://{place}"
-        self._known: dict[str, str] = {}
+        self._validators: dict[str, str] = {}
         # The digest of the last list that came in several pages.
         self._settled = b""
 
@@ -143,7 +143,7 @@ class WebFetcher(Fetcher):
         The previous fetch counts as a read. Removing a domain during a read shifts later domains to
         other pages, so a single read could miss one.
         """
-        self._known = {}
+        self._validators = {}
         for _ in range(_MAX_READINGS):
             digest = sha256(lines).digest()
             if digest == self._settled:
@@ -158,7 +158,7 @@ class WebFetcher(Fetcher):
         size_bytes = 0
         while url not in seen:
             seen.add(url)
-            fetched = await self._request(session, url, {} if pages else self._known)
+            fetched = await self._request(session, url, {} if pages else self._validators)
             if fetched is None:
                 return []
             pages.append(fetched)
@@ -183,18 +183,18 @@ class WebFetcher(Fetcher):
         return [page.lines for page in pages]
 
     async def _request(
-        self, session: "ClientSession", url: str, known: dict[str, str]
+        self, session: "ClientSession", url: str, conditions: dict[str, str]
     ) -> _Page | None:
         from rrdns.features.domain_sources.http_client import request_options
 
         options = request_options(url, await trust(url))
-        async with session.get(headers=known, **options) as response:
-            if response.status == 304 and known:
+        async with session.get(headers=conditions, **options) as response:
+            if response.status == 304 and conditions:
                 return None
             if response.status not in _WHOLE:
                 raise self._refused(response)
             body = await read_body(response)
-            self._known = validators(response.headers)
+            self._validators = validators(response.headers)
             link = next_link(", ".join(response.headers.getall("Link", ())))
         read = partial(self._read, body, response.charset, response.headers)
         page = await in_thread(read, _TIMEOUT_SECONDS)

@@ -23,7 +23,7 @@ cdef enum:
     MAX_TTL = 0x7FFFFFFF
     # Size limits for one file: its parsed names and RDATA, and the packed zone.
     BUFFER_OCTETS = 1 << 18
-    MADE_OCTETS = 1 << 18
+    BUFFER_OCTETS = 1 << 18
     TYPE_A = 1
     TYPE_NS = 2
     TYPE_CNAME = 5
@@ -94,7 +94,7 @@ cdef struct reader_t:
     bint has_last
     uint32_t last_ttl
 
-cdef struct made_t:
+cdef struct buffer_t:
     uint8_t *octets
     uint32_t size
     uint32_t capacity
@@ -111,8 +111,8 @@ cdef int name_count
 cdef set_t sets[MAX_RECORDS + MAX_NAMES]
 cdef int set_count
 cdef int order[MAX_NAMES]
-cdef uint8_t made_octets[MADE_OCTETS]
-cdef uint8_t rest_octets[MADE_OCTETS]
+cdef uint8_t zone_octets[BUFFER_OCTETS]
+cdef uint8_t rest_octets[BUFFER_OCTETS]
 
 
 def pack_plain(
@@ -120,9 +120,9 @@ def pack_plain(
 ):
     cdef const uint8_t *text = <const uint8_t *> PyBytes_AS_STRING(data)
     cdef Py_ssize_t size = PyBytes_GET_SIZE(data)
-    cdef result_t found
+    cdef result_t result
     cdef bytes named
-    cdef made_t rest = made_in(rest_octets), made
+    cdef buffer_t rest = buffer_in(rest_octets), output
     cdef const uint8_t *apex
     cdef uint32_t apex_size
     cdef bint is_replaced = False
@@ -137,27 +137,27 @@ def pack_plain(
         return None
     if shown_size > 0xFFFF:
         return None
-    found = read_file(text, size, NULL, 0)
-    if found == IS_NAMELESS:
+    result = read_file(text, size, NULL, 0)
+    if result == IS_NAMELESS:
         named = name_of(file)
         if named is None:
             return None
-        found = read_file(
+        result = read_file(
             text, size, <const uint8_t *> PyBytes_AS_STRING(named), PyBytes_GET_SIZE(named)
         )
-    if found != IS_FINE or not gather(&apex, &apex_size, skips_others):
+    if result != IS_FINE or not gather(&apex, &apex_size, skips_others):
         return None
     put(&rest, <const uint8_t *> PyBytes_AS_STRING(profile), PyBytes_GET_SIZE(profile))
     put16(&rest, <uint32_t> shown_size)
     put(&rest, <const uint8_t *> shown, shown_size)
     if not cover(&rest, over, mname, &is_replaced):
         return None
-    made = made_in(made_octets)
-    if not write_zone(&made, &rest, mname):
+    output = buffer_in(zone_octets)
+    if not write_zone(&output, &rest, mname):
         return None
     return (
         PyBytes_FromStringAndSize(<const char *> apex, apex_size),
-        PyBytes_FromStringAndSize(<const char *> made.octets, made.size),
+        PyBytes_FromStringAndSize(<const char *> output.octets, output.size),
         is_replaced,
     )
 

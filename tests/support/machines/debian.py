@@ -60,8 +60,8 @@ def audit_at_start(machine: Machine) -> None:
     listening = f"--socket-property=ListenDatagram={_RESOLVER}"
     machine.run("systemd-run", listening, "/usr/bin/python3", "/srv/resolver.py")
     subjects = Expected((_EXCHANGE,), frozenset({_EXCHANGE.name})), [from_text("customer.test")]
-    told = pickle.dumps(SurveySettings(_RESOLVER, 100.0)) + pickle.dumps(subjects)
-    machine.path("/srv/subjects").write_bytes(told)
+    request = pickle.dumps(SurveySettings(_RESOLVER, 100.0)) + pickle.dumps(subjects)
+    machine.path("/srv/subjects").write_bytes(request)
     machine.path("/srv/survey.py").write_text(_SURVEY)
     machine.path(_SERVICE).mkdir()
     python = "/usr/lib/rrdns/.venv/bin/python3 -P"
@@ -80,8 +80,8 @@ def journal(machine: Machine) -> dict[str, dict[str, str]]:
     machine.run("journalctl", "--sync")
     command = ("journalctl", "--unit=rrdns.service", "--output=json", "--no-pager")
     lines = [json.loads(line) for line in machine.run(*command).splitlines()]
-    found = {}
+    codes = {}
     for line in lines:
         if match := re.search(r"event=(\w+)", line["MESSAGE"]):
-            found[match[1]] = line
-    return found
+            codes[match[1]] = line
+    return codes

@@ -48,14 +48,16 @@ class Background:
     def wait_for_output(self, text: str, deadline_seconds: float = 90.0) -> str:
         """Wait until the output contains `text` and return it; fails if the program exits."""
 
-        def found() -> bool:
+        def has_appeared() -> bool:
             ended = self.process.poll()
             if text in self.output:
                 return True
             assert ended is None, f"ended with {ended} before {text!r}: {self.output}"
             return False
 
-        wait_until(found, deadline_seconds, f"{text!r} in the output of {self.process.args!r}")
+        wait_until(
+            has_appeared, deadline_seconds, f"{text!r} in the output of {self.process.args!r}"
+        )
         return self.output
 
     def send(self, number: signal.Signals) -> None:

@@ -129,7 +129,7 @@ def missing(reason: str) -> NoReturn:
 @cache
 def _can_make_namespaces() -> bool:
     name = f"rrdns-try-{os.getpid()}"
-    made = subprocess.run(["ip", "netns", "add", name], capture_output=True, check=False)
-    if made.returncode == 0:
+    added = subprocess.run(["ip", "netns", "add", name], capture_output=True, check=False)
+    if added.returncode == 0:
         subprocess.run(["ip", "netns", "del", name], capture_output=True, check=False)
-    return made.returncode == 0
+    return added.returncode == 0

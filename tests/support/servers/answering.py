@@ -45,14 +45,14 @@ class Answering(asyncio.DatagramProtocol):
 @asynccontextmanager
 async def answering(snapshot: Snapshot, address: str = "127.53.1.1") -> AsyncIterator[Answering]:
     """Listen over UDP and TCP on one free port while the block runs."""
-    made = Answering(snapshot)
-    async with await asyncio.start_server(made.serve, address, free_port(address)) as server:
-        made.endpoint = Endpoint(*server.sockets[0].getsockname())
+    responder = Answering(snapshot)
+    async with await asyncio.start_server(responder.serve, address, free_port(address)) as server:
+        responder.endpoint = Endpoint(*server.sockets[0].getsockname())
         loop = asyncio.get_running_loop()
         transport, _ = await loop.create_datagram_endpoint(
-            lambda: made, (made.endpoint.address, made.endpoint.port)
+            lambda: responder, (responder.endpoint.address, responder.endpoint.port)
         )
         try:
-            yield made
+            yield responder
         finally:
             transport.close()

@@ -153,10 +153,10 @@ class SmallInternet:
 
     def asked(self) -> Counter[tuple[str, str]]:
         """Return how many queries rrdns had so far by (proto, family)."""
-        found: Counter[tuple[str, str]] = Counter()
+        counts: Counter[tuple[str, str]] = Counter()
         for sample in samples_of("rrdns_dns_requests_total", self._metrics()):
-            found[sample.labels["proto"], sample.labels["family"]] += int(sample.value)
-        return found
+            counts[sample.labels["proto"], sample.labels["family"]] += int(sample.value)
+        return counts
 
     def _metrics(self) -> str:
         with socket.socket(socket.AF_UNIX) as control:

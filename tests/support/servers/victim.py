@@ -49,17 +49,17 @@ class Victim:
 
     def connect(self, source: str = "127.0.0.1", *, receive_bytes: int = 0) -> socket.socket:
         """Return a TCP connection from an address of loopback."""
-        made = socket.socket()
+        connection = socket.socket()
         if receive_bytes:
-            made.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, receive_bytes)
-        made.settimeout(DEADLINE_SECONDS)
+            connection.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, receive_bytes)
+        connection.settimeout(DEADLINE_SECONDS)
         try:
-            made.bind((source, 0))
-            made.connect(("127.0.0.1", self.port))
+            connection.bind((source, 0))
+            connection.connect(("127.0.0.1", self.port))
         except OSError:
-            made.close()
+            connection.close()
             raise
-        return made
+        return connection
 
 
 @contextlib.contextmanager
@@ -80,11 +80,11 @@ def victim(
         )
     )
     with serving(path, prefix=prefix) as running:
-        made = Victim(port, http, running)
+        started = Victim(port, http, running)
         # Fetch the metrics once now: the HTTP code loads on first use, and that must not count as
         # memory growth under load.
-        made.metric("rrdns_dns_requests_total")
-        yield made
+        started.metric("rrdns_dns_requests_total")
+        yield started
         assert "Traceback" not in running.output
 
 
@@ -93,11 +93,11 @@ def victim(
 
 def udp(port: int, source: str = "127.0.0.1") -> socket.socket:
     """Return a UDP socket connected to a loopback port, from the loopback address `source`."""
-    made = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
-    made.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4 << 20)
-    made.bind((source, 0))
-    made.connect(("127.0.0.1", port))
-    return made
+    sender = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
+    sender.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4 << 20)
+    sender.bind((source, 0))
+    sender.connect(("127.0.0.1", port))
+    return sender
 
 
 def burst(asker: socket.socket, packet: bytes, count: int) -> list[bytes]:

@@ -40,7 +40,7 @@ class NativeLimiter:
 
     def limit(self, client: bytes, packet: bytes, reply: bytes, now: int) -> bytes | None:
         """Return the reply to send after rate limiting, or None to drop it."""
-        found = self._executor.limit(client, packet, reply, now)
+        limited = self._executor.limit(client, packet, reply, now)
         self._counts.clear()
         self._counts.update(self._executor.limited())
-        return found
+        return limited

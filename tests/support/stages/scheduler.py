@@ -152,10 +152,10 @@ class Stage:
         self.scheduler.set_targets(targets, states)
 
     def health(self, address: str = ADDRESS) -> str:
-        [found] = [
+        [label] = [
             value for key, value in health_labels(self.scheduler).items() if key.address == address
         ]
-        return found
+        return label
 
     async def until(self, health: str, limit: float = 100.0, address: str = ADDRESS) -> float:
         """Wait until a target has this health; return the seconds that took."""

@@ -47,7 +47,7 @@ domains:
 """
 
 
-class Told(SystemdNotifier):
+class RecordingNotifier(SystemdNotifier):
     """Records the notifications that would be sent to systemd."""
 
     def __init__(self) -> None:
@@ -86,7 +86,7 @@ class Stage:
     def __init__(self, directory: Path, peers: Peers) -> None:
         self.path = directory / "rrdns.yaml"
         self.peers = peers
-        self.told = Told()
+        self.notifier = RecordingNotifier()
         self.service: Service
         self.line = ""
 
@@ -121,7 +121,7 @@ class Stage:
 
     @asynccontextmanager
     async def running(self, **server: Any) -> AsyncIterator[Service]:
-        self.service = Service(self.loaded(**server), self.told, forked_checker)
+        self.service = Service(self.loaded(**server), self.notifier, forked_checker)
         async with AsyncExitStack() as stack:
             self.line = await self.service.start(stack)
             yield self.service

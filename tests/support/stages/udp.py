@@ -205,10 +205,10 @@ def loops(kind: str) -> Iterator[MakeLoop]:
     with ExitStack() as stack:
 
         def make(*place: Any, **more: Any) -> tuple[Staged, int]:
-            made = staged(kind, *place, **more)
-            stack.callback(made.close)
-            stack.callback(made.stop)
-            return made, made.port
+            loop_stage = staged(kind, *place, **more)
+            stack.callback(loop_stage.close)
+            stack.callback(loop_stage.stop)
+            return loop_stage, loop_stage.port
 
         yield make
 
@@ -216,8 +216,8 @@ def loops(kind: str) -> Iterator[MakeLoop]:
 def client(port: int, address: str = "127.0.0.1") -> socket.socket:
     """Return a connected UDP socket, which accepts replies only from the queried address."""
     family = socket.AF_INET6 if ":" in address else socket.AF_INET
-    made = socket.socket(family, socket.SOCK_DGRAM)
-    made.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4 * 1024 * 1024)
-    made.settimeout(DEADLINE_SECONDS)
-    made.connect((address, port))
-    return made
+    client = socket.socket(family, socket.SOCK_DGRAM)
+    client.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4 * 1024 * 1024)
+    client.settimeout(DEADLINE_SECONDS)
+    client.connect((address, port))
+    return client

@@ -85,11 +85,11 @@ def parse(text: str) -> Reply:
 
 
 def _section(text: str, name: str) -> tuple[tuple[str, int, str, str], ...]:
-    found = re.search(rf";; {name} SECTION:\n(.*?)\n\n", text, re.DOTALL)
-    if found is None:
+    match = re.search(rf";; {name} SECTION:\n(.*?)\n\n", text, re.DOTALL)
+    if match is None:
         return ()
     records = []
-    for line in found[1].splitlines():
+    for line in match[1].splitlines():
         owner, ttl, _, rrtype, rdata = line.split(None, 4)
         records.append((owner, int(ttl), rrtype, rdata))
     return tuple(records)

@@ -29,10 +29,10 @@ def contents(
 ) -> Contents:
     """Return contents from zone-file text relative to `apex`, with the NS ns.other.test."""
     origin = from_text(apex)
-    found, problems = parse_zone_file(f"@ NS ns.other.test.\n{text}", "zone", origin, 300)
+    records, problems = parse_zone_file(f"@ NS ns.other.test.\n{text}", "zone", origin, 300)
     assert problems == []
     rrsets: dict[bytes, dict[int, RRset]] = {}
-    for entry in found:
+    for entry in records:
         rrsets.setdefault(entry.owner[: -len(origin)], {})[entry.rrset.rrtype] = entry.rrset
     named = {from_text(key, b"") if key else b"": host for key, host in (hosts or {}).items()}
     return Contents(start or soa(), rrsets, named)
@@ -44,15 +44,15 @@ def host(name: str, *addresses: str, ttl_seconds: int = 60) -> Host:
     return Host(from_text(name), members, ttl_seconds)
 
 
-def host_answers(found: Host) -> dict[tuple[Name, int], HostAnswer]:
+def host_answers(mx_host: Host) -> dict[tuple[Name, int], HostAnswer]:
     """Return a host's answers with all addresses, one variant per round-robin position."""
     answers = {}
     for family in Family:
-        members = found.considered(family)
+        members = mx_host.considered(family)
         packed = [each.target.packed for each in members]
         choices = tuple(Choice(each, Assessed.UP, True, "healthy") for each in members)
-        answers[found.name, family.rrtype] = HostAnswer(
-            Selection(found, family, choices, failopen=False, degraded=False),
+        answers[mx_host.name, family.rrtype] = HostAnswer(
+            Selection(mx_host, family, choices, failopen=False, degraded=False),
             tuple(tuple(packed[lead:] + packed[:lead]) for lead in range(len(packed))),
         )
     return answers
@@ -65,15 +65,15 @@ def snapshot(
     udp_payload: int = 1232,
 ) -> Snapshot:
     """Return a snapshot in which every node is healthy; `domains` maps apexes to profiles."""
-    made = {name: Profile(name, found) for name, found in (profiles or {}).items()}
+    by_name = {name: Profile(name, own) for name, own in (profiles or {}).items()}
     answers: dict[tuple[Name, int], HostAnswer] = {}
-    for found in zones.values():
-        for each in found.hosts.values():
+    for own in zones.values():
+        for each in own.hosts.values():
             answers.update(host_answers(each))
     return Snapshot(
-        {from_text(apex): Zone(from_text(apex), found) for apex, found in zones.items()},
-        made,
-        {from_text(apex): made[name] for apex, name in (domains or {}).items()},
+        {from_text(apex): Zone(from_text(apex), own) for apex, own in zones.items()},
+        by_name,
+        {from_text(apex): by_name[name] for apex, name in (domains or {}).items()},
         answers,
         udp_payload,
     )

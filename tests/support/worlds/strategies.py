@@ -133,13 +133,13 @@ def members(draw: DrawFn) -> tuple[Member, ...]:
 
 @st.composite
 def _hosts(draw: DrawFn, apex: Name, hidden_by: frozenset[Name]) -> dict[Prefix, Host]:
-    found = {}
+    drawn = {}
     for prefix in draw(st.lists(prefixes, max_size=2, unique=True)):
         name = prefix + apex
         below = {name[offset:] for offset in suffix_offsets(name)} & hidden_by
         if b"*" in prefix or any(len(other) > len(apex) for other in below):
             continue
-        found[prefix] = Host(
+        drawn[prefix] = Host(
             name,
             draw(members()),
             policy=draw(st.sampled_from(POLICIES)),
@@ -147,22 +147,22 @@ def _hosts(draw: DrawFn, apex: Name, hidden_by: frozenset[Name]) -> dict[Prefix,
             min_healthy=draw(needs),
             rank=draw(st.integers(0, 9)),
         )
-    return found
+    return drawn
 
 
 @st.composite
 def _with_fallbacks(draw: DrawFn, zones: Mapping[Name, Zone]) -> dict[Name, Zone]:
     """Give hosts random fallbacks, always to an earlier host, so that there are no cycles."""
     before: list[Name] = []
-    found = {}
+    drawn = {}
     for apex, zone in zones.items():
         hosts = {}
         for prefix, host in zone.contents.hosts.items():
             fallback = draw(st.sampled_from((None, *before)))
             hosts[prefix] = replace(host, fallback=fallback)
             before.append(host.name)
-        found[apex] = replace(zone, contents=replace(zone.contents, hosts=hosts))
-    return found
+        drawn[apex] = replace(zone, contents=replace(zone.contents, hosts=hosts))
+    return drawn
 
 
 @st.composite
@@ -170,16 +170,16 @@ def _with_whole(
     draw: DrawFn, zones: Mapping[Name, Zone], profiles: Mapping[str, Profile]
 ) -> Mapping[Name, Zone]:
     """Turn some zones without MX hosts into hosted zones of filtered domains with a profile."""
-    found = {}
+    drawn = {}
     for apex, zone in zones.items():
         if not zone.contents.hosts and draw(st.booleans()):
             profile = profiles[draw(st.sampled_from(sorted(profiles)))]
             parts = draw(st.sets(st.sampled_from(PARTS)))
-            made = overlaid(zone.contents.rrsets, zone.contents.soa, profile.contents, parts)
-            found[apex] = Zone(
-                apex, made.contents, HostedZoneInfo(profile.name, "file", made.covered)
+            combined = overlaid(zone.contents.rrsets, zone.contents.soa, profile.contents, parts)
+            drawn[apex] = Zone(
+                apex, combined.contents, HostedZoneInfo(profile.name, "file", combined.covered)
             )
-    return ZoneMap(zones).changed(found)
+    return ZoneMap(zones).changed(drawn)
 
 
 @st.composite

@@ -90,8 +90,10 @@ def test_the_files_of_the_audit_are_checked(rrdns: Rrdns, config_path: Path) -> 
     assert (done.exit_code, "audit.file: cannot read " in done.stderr) == (0, True)
     (config_path.parent / "customers.txt").write_text("a.test\nb c d\ne.test gold\n")
     (config_path.parent / "audit-exceptions.txt").write_text("a.test nothing\n")
-    told = [line.partition("warning: ")[2] for line in rrdns("check-config").stderr.splitlines()]
-    assert [line[:26] for line in told] == [
+    warnings = [
+        line.partition("warning: ")[2] for line in rrdns("check-config").stderr.splitlines()
+    ]
+    assert [line[:26] for line in warnings] == [
         "'nothing' is not a finding",
         "write one domain per line,",
         "there is no profile 'gold'",
@@ -110,8 +112,10 @@ cluster: {{etcd: {{endpoints: "https://127.0.0.1:1", ca: five}}}}
 """)
     done = rrdns("check-config")
     assert done.exit_code == 0
-    told = [line for line in done.stderr.splitlines() if "warning: cannot read " in line]
-    names = [line.removesuffix(": No such file or directory").rpartition("/")[2] for line in told]
+    warnings = [line for line in done.stderr.splitlines() if "warning: cannot read " in line]
+    names = [
+        line.removesuffix(": No such file or directory").rpartition("/")[2] for line in warnings
+    ]
     assert names == ["one", "two", "three", "five", "four"]
 
 

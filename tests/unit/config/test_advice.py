@@ -103,8 +103,8 @@ def test_milliseconds_without_a_unit_are_reported(
     tmp_path: Path, value: str, said: str | None
 ) -> None:
     rest = f"health: {{interval: {value}, port: 2525}}\n"
-    found = _advice(tmp_path, f"{{{BOTH}}}", rest=rest)
-    assert found == ([] if said is None else [f"health.interval: {said}"])
+    messages = _advice(tmp_path, f"{{{BOTH}}}", rest=rest)
+    assert messages == ([] if said is None else [f"health.interval: {said}"])
 
 
 def test_addresses_left_from_an_example_are_reported_among_real_ones(tmp_path: Path) -> None:
@@ -132,15 +132,15 @@ def test_addresses_left_from_an_example_are_reported_among_real_ones(tmp_path: P
         ("we use mx", False),
     ],
 )
-def test_spf_by_mx_is_reported(tmp_path: Path, text: str, told: bool) -> None:
+def test_spf_by_mx_is_reported(tmp_path: Path, text: str, is_reported: bool) -> None:
     records = f'records: {{"": [{{type: TXT, values: ["{text}"]}}]}}'
     rest = (
         "profiles: {default: {nameservers: [ns1.example.com], mx: [10 mx1.example.com],"
         f" {records}}}}}\n"
     )
-    found = _advice(tmp_path, f"{{{BOTH}}}", rest=rest)
-    assert len(found) == told
-    assert all("mail from the others fails SPF" in line for line in found)
+    messages = _advice(tmp_path, f"{{{BOTH}}}", rest=rest)
+    assert len(messages) == is_reported
+    assert all("mail from the others fails SPF" in line for line in messages)
 
 
 @pytest.mark.parametrize(

@@ -60,5 +60,5 @@ def test_name_servers_with_addresses_of_a_family_that_is_not_listened_on(
     path = tmp_path / "rrdns.yaml"
     zones = f"zones: {{example.com: {{nameservers: {nameservers}, hosts: {{mx1: {{role: a}}}}}}}}"
     path.write_text(f"server: {{listen: {listen}}}\nnodes: {{n: {{a: 192.0.2.11}}}}\n{zones}\n")
-    found = [problem for problem in load(path).problems if problem.path == "server.listen"]
-    assert bool(found) is warns
+    conflicts = [problem for problem in load(path).problems if problem.path == "server.listen"]
+    assert bool(conflicts) is warns

@@ -163,23 +163,25 @@ zones:
 def test_a_target_has_the_tlsa_records_of_all_its_hosts(tmp_path: Path) -> None:
     one, two = b"\3\1\1" + b"\x11" * 32, b"\3\1\1" + b"\x22" * 32
     config = load_text(tmp_path, PUBLISHED)
-    found = {target.address: target for target in targets_of(config)}
-    assert found["192.0.2.11"].server_name == "mx1.example.com"
-    assert found["192.0.2.11"].tlsa == (
+    by_address = {target.address: target for target in targets_of(config)}
+    assert by_address["192.0.2.11"].server_name == "mx1.example.com"
+    assert by_address["192.0.2.11"].tlsa == (
         ("mx2.example.com", (one,)),
         ("mx3.example.com", (one, two)),
     )
-    assert found["192.0.2.21"].tlsa == found["192.0.2.31"].tlsa == ()
-    assert config.nodes[0].roles["primary"] == (found["192.0.2.11"],)
+    assert by_address["192.0.2.21"].tlsa == by_address["192.0.2.31"].tlsa == ()
+    assert config.nodes[0].roles["primary"] == (by_address["192.0.2.11"],)
 
 
 def test_a_requirement_that_no_check_can_see_is_reported(tmp_path: Path) -> None:
     path = tmp_path / "rrdns.yaml"
     path.write_text(PUBLISHED)
-    told = [str(each) for each in load(str(path)).problems if "dane" in str(each)]
-    assert len(told) == 2
-    assert "zones.example.com.hosts.mx2.tlsa: `dane: require` needs `check: starttls`" in told[0]
-    assert "192.0.2.31 has `check: ehlo`" in told[0]
+    messages = [str(each) for each in load(str(path)).problems if "dane" in str(each)]
+    assert len(messages) == 2
+    assert (
+        "zones.example.com.hosts.mx2.tlsa: `dane: require` needs `check: starttls`" in messages[0]
+    )
+    assert "192.0.2.31 has `check: ehlo`" in messages[0]
 
 
 def test_a_node_can_be_checked_at_other_addresses(tmp_path: Path) -> None:

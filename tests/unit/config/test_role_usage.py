@@ -30,8 +30,8 @@ def findings(nodes: Sequence[Node], written: str, **members: str) -> list[str]:
     hosts = []
     for name, places in members.items():
         pairs = [place.split("/") for place in places.split()]
-        found = tuple(Member(each, role, TARGET) for each, role in pairs)
-        hosts.append(Host(from_text(f"{name}.test."), found))
+        mx_members = tuple(Member(each, role, TARGET) for each, role in pairs)
+        hosts.append(Host(from_text(f"{name}.test."), mx_members))
     report = make_report()
     check_usage(report, nodes, zones, hosts)
     return said(report)
@@ -64,15 +64,17 @@ def test_every_role_has_a_host_and_every_host_its_addresses() -> None:
 )
 def test_a_role_that_no_host_uses(unused: Node, expected: str) -> None:
     nodes = [node("one", "primary"), unused]
-    told = findings(nodes, "{mx: {role: primary, tiers: 1}}", mx="one/primary")
-    assert told[0] == f"warning: {expected}"
+    messages = findings(nodes, "{mx: {role: primary, tiers: 1}}", mx="one/primary")
+    assert messages[0] == f"warning: {expected}"
 
 
 def test_a_role_shadowed_by_a_preferred_one_is_reported_once_for_all_nodes() -> None:
     nodes = [node(name, "first", "second") for name in ("one", "two", "three")]
-    told = findings(nodes, "{mx: {role: [first, second]}}", mx="one/first two/first three/first")
+    messages = findings(
+        nodes, "{mx: {role: [first, second]}}", mx="one/first two/first three/first"
+    )
     reason = "no host uses the role second: the hosts prefer another role of this node"
-    assert told == [f"warning: {reason} (and 2 more nodes like this)"]
+    assert messages == [f"warning: {reason} (and 2 more nodes like this)"]
 
 
 def test_nodes_without_an_address_for_a_role() -> None:

@@ -48,30 +48,30 @@ def test_nothing_is_disclosed_by_default(world: Snapshot, name: str) -> None:
 @pytest.mark.parametrize("rrtype", [TXT, ANY])
 @pytest.mark.parametrize("name", NAMES)
 def test_configured_values_are_returned(world: Snapshot, name: str, rrtype: int) -> None:
-    told = dataclasses.replace(world, identity=b"node", version=b"1.0")
+    identified = dataclasses.replace(world, identity=b"node", version=b"1.0")
     expected = b"\4node" if name in NAMES[:2] else b"\x031.0"
-    reply = ask(told, name, rrtype)
+    reply = ask(identified, name, rrtype)
     assert texts(reply) == [expected]
     assert [record.owner for record in reply.answer] == [from_text(name)]
 
 
 def test_other_types_have_no_data(world: Snapshot) -> None:
-    told = dataclasses.replace(world, identity=b"node")
-    assert ask(told, "id.server.", A) == Reply(NOERROR, authoritative=True)
-    assert ask(told, "version.bind.", A) == Reply(REFUSED)
+    identified = dataclasses.replace(world, identity=b"node")
+    assert ask(identified, "id.server.", A) == Reply(NOERROR, authoritative=True)
+    assert ask(identified, "version.bind.", A) == Reply(REFUSED)
 
 
 @pytest.mark.parametrize(("octets", "lengths"), [(0, [0]), (255, [255]), (256, [255, 1])])
 def test_long_texts_are_several_strings(world: Snapshot, octets: int, lengths: list[int]) -> None:
-    told = dataclasses.replace(world, identity=b"i" * octets)
-    (rdata,) = texts(ask(told, "id.server."))
+    identified = dataclasses.replace(world, identity=b"i" * octets)
+    (rdata,) = texts(ask(identified, "id.server."))
     assert rdata == b"".join(bytes([length]) + b"i" * length for length in lengths)
 
 
 @pytest.mark.parametrize("asker", [NEAR, NEAR6])
 def test_states_are_returned_to_loopback(world: Snapshot, asker: Asker) -> None:
-    found = texts(ask(world, "status.rrdns.", asker=asker))
-    assert sorted(found) == [
+    lines = texts(ask(world, "status.rrdns.", asker=asker))
+    assert sorted(lines) == [
         b"\x1anode0/primary 192.0.2.1 up",
         b"\x1cnode1/primary 2001:db8::1 up",
     ]
@@ -96,8 +96,8 @@ def test_overrides_are_returned_with_the_states(
     changed = dataclasses.replace(choice, assessment=Assessment(override.state), override=override)
     selection = dataclasses.replace(answer.selection, choices=(changed,))
     answers = {key: dataclasses.replace(answer, selection=selection)}
-    (found,) = texts(ask(dataclasses.replace(world, answers=answers), "status.rrdns.", asker=NEAR))
-    assert found[1:] == b"node0/primary 192.0.2.1 " + words
+    (line,) = texts(ask(dataclasses.replace(world, answers=answers), "status.rrdns.", asker=NEAR))
+    assert line[1:] == b"node0/primary 192.0.2.1 " + words
 
 
 @pytest.mark.parametrize("asker", [FAR, FAR6])

@@ -43,14 +43,14 @@ def test_a_hosted_zone_shows_its_owners_records(world: Snapshot) -> None:
         world.zones[apex], whole=HostedZoneInfo("mail", "zone.test.zone", {(b"", MX): mx})
     )
     whole = dataclasses.replace(world, zones={apex: zone})
-    found = tell(whole, "zone.test.", "MX")
-    assert found.profile == "mail"
-    assert found.lines()[1] == "zone: zone.test. (zone.test.zone under the profile mail)"
-    assert found.lines()[-2:] == [
+    explanation = tell(whole, "zone.test.", "MX")
+    assert explanation.profile == "mail"
+    assert explanation.lines()[1] == "zone: zone.test. (zone.test.zone under the profile mail)"
+    assert explanation.lines()[-2:] == [
         "replaced in the owner's zone:",
         "  zone.test. 60 IN MX 10 mail.zone.test.",
     ]
-    assert found.as_dict()["replaced"] == ["zone.test. 60 IN MX 10 mail.zone.test."]
+    assert explanation.as_dict()["replaced"] == ["zone.test. 60 IN MX 10 mail.zone.test."]
     assert tell(whole, "www.zone.test.", "A").replaced == ()
     # A zone is partial if its file has an error and no earlier version is available.
     partial = dataclasses.replace(zone.contents, is_partial=True)
@@ -121,10 +121,10 @@ def test_the_lines(world: Snapshot, name: str, rrtype: str, lines: list[str]) ->
 
 @pytest.mark.parametrize("rrtype", ["A", "ANY"])
 def test_the_host_at_the_end_of_a_chain_is_shown(world: Snapshot, rrtype: str) -> None:
-    found = tell(world, "alias.zone.test." if rrtype == "A" else "mx1.zone.test.", rrtype)
-    assert found.host is not None
-    assert found.host.host == "mx1.zone.test."
-    assert [entry.address for entry in found.host.addresses] == ["192.0.2.1", "192.0.2.2"]
+    explanation = tell(world, "alias.zone.test." if rrtype == "A" else "mx1.zone.test.", rrtype)
+    assert explanation.host is not None
+    assert explanation.host.host == "mx1.zone.test."
+    assert [entry.address for entry in explanation.host.addresses] == ["192.0.2.1", "192.0.2.2"]
 
 
 def test_problems_are_shown(world: Snapshot) -> None:
@@ -140,14 +140,14 @@ def test_problems_are_shown(world: Snapshot) -> None:
     troubled = dataclasses.replace(
         world, answers={**world.answers, key: HostAnswer(selection, whole.variants)}
     )
-    found = tell(troubled, "mx1.zone.test.", "A")
-    assert found.lines()[2:5] == [
+    explanation = tell(troubled, "mx1.zone.test.", "A")
+    assert explanation.lines()[2:5] == [
         "host: mx1.zone.test. ipv4 (round-robin, fail open: too few addresses are healthy,"
         " degraded: none is healthy)",
         "  in  192.0.2.1  node0/primary: healthy",
         "  out 192.0.2.2  node1/primary: down",
     ]
-    assert found.as_dict()["host"] == {
+    assert explanation.as_dict()["host"] == {
         "host": "mx1.zone.test.",
         "family": "ipv4",
         "policy": "round-robin",
@@ -224,15 +224,17 @@ def test_tiers_weights_overrides_and_the_fallback_are_shown(
 ) -> None:
     config = configure(LAYERS)
     healths = {each.key: Assessed.DOWN for each in targets_of(config) if each.address in down}
-    told = tell(make_snapshot(config, healths, overrides=overrides), f"{name}.example.com.", "A")
-    assert told.lines()[2 : 2 + len(lines)] == lines
-    assert told.lines()[2 + len(lines)] == "answer:"
+    explanation = tell(
+        make_snapshot(config, healths, overrides=overrides), f"{name}.example.com.", "A"
+    )
+    assert explanation.lines()[2 : 2 + len(lines)] == lines
+    assert explanation.lines()[2 + len(lines)] == "answer:"
 
 
 def test_the_answer_size_and_the_nodes_of_addresses_are_shown() -> None:
     config = configure(LAYERS)
-    told = tell(make_snapshot(config, {}), "mx1.example.com.", "A")
-    assert told.lines()[2] == "host: mx1.example.com. ipv4 (weighted, 2 of 3 per response)"
+    explanation = tell(make_snapshot(config, {}), "mx1.example.com.", "A")
+    assert explanation.lines()[2] == "host: mx1.example.com. ipv4 (weighted, 2 of 3 per response)"
     down = {
         each.key: Assessed.DOWN for each in targets_of(config) if each.address == "203.0.113.10"
     }

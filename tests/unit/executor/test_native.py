@@ -142,13 +142,13 @@ def test_a_table_is_freed_when_no_executor_uses_it() -> None:
 def test_publishes_leave_nothing_behind() -> None:
     tables = [without(".11"), without(".21"), TABLE]
     executor = executor_of(TABLE)
-    made = native(TABLE)
+    latest = native(TABLE)
 
     def publish(count: int) -> None:
-        nonlocal made
+        nonlocal latest
         for number in range(count):
-            made = native(tables[number % 3], made)
-            executor.adopt(made)
+            latest = native(tables[number % 3], latest)
+            executor.adopt(latest)
             executor.execute(make_query(MX1), UDP4)
 
     publish(30)

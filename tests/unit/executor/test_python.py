@@ -297,16 +297,16 @@ def test_signed_queries_and_catalog_queries_go_to_the_responder(
 transfers: {secondaries: [{address: 192.0.2.1, key: k}], catalog: {name: cat.example.com},
             keys: {k: {secret_file: k.key}}}
 """
-    found = make_snapshot(
+    snapshot = make_snapshot(
         configure(CONFIGURATION + text, {"k.key": "MDEyMzQ1Njc4OWFiY2RlZg=="}), {}
     )
-    executor = make_executor(compile_table(found, 1))
+    executor = make_executor(compile_table(snapshot, 1))
     tsig = b"\1k\0\0\xfa\0\xff\0\0\0\0\0\0"
     assert executor.execute(make_query("mx1.example.com."), slot) is not None
     assert executor.execute(make_query("mx1.example.com.", tail=tsig), slot) is None
     for name in ("cat.example.com.", "version.cat.example.com.", "a.zones.cat.example.com."):
         assert executor.execute(make_query(name, "TXT"), slot) is None
-        assert rcode(expected(make_query(name, "TXT"), found, slot)) == REFUSED
+        assert rcode(expected(make_query(name, "TXT"), snapshot, slot)) == REFUSED
 
 
 def test_cookies_are_of_the_time_that_is_set_and_cost_a_bounded_number_of_misses() -> None:

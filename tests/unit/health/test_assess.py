@@ -82,8 +82,8 @@ def test_how_a_target_that_is_down_fails(letters, failures):
     ],
 )
 def test_signs_of_load(letters, is_full, was_busy):
-    found = condition(letters)
-    assert (found.is_full, found.was_busy) == (is_full, was_busy)
+    assessment = condition(letters)
+    assert (assessment.is_full, assessment.was_busy) == (is_full, was_busy)
 
 
 def test_a_first_pass_does_not_make_a_target_preferred():

@@ -63,9 +63,9 @@ def test_json_has_them_as_fields() -> None:
     finally:
         root.handlers[:] = handlers
         root.setLevel(level)
-    found = json.loads(stream.getvalue())
-    del found["time"]
-    assert found == {
+    entry = json.loads(stream.getvalue())
+    del entry["time"]
+    assert entry == {
         "level": "warning",
         "logger": "rrdns.health",
         "event": "target_state",

@@ -120,7 +120,7 @@ def test_lapse_seconds_cover_the_slowest_probe(check: Check, seconds: float) -> 
 
 def longest(table: Table, step: Step = Step.GREETING) -> int:
     """Return the most SMTP replies that can follow this step before the result is known."""
-    nexts = {found for (at, _), found in table.items() if at is step and isinstance(found, Step)}
+    nexts = {target for (at, _), target in table.items() if at is step and isinstance(target, Step)}
     if step is Step.HANDSHAKE:
         nexts = {Step.EHLO_AGAIN}
     return max((1 + longest(table, each) for each in nexts), default=0)

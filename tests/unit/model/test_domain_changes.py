@@ -56,11 +56,11 @@ def test_the_differences_between_maps_that_share_blocks(
     blocks = DomainMap.of(first)
     old, new = blocks.changed(one), blocks.changed(two, drop)
     assert have_same_blocks(old, new)
-    found = list(differences(old, new))
+    changes = list(differences(old, new))
     unshared = differences(old, new.settled())
-    assert sorted(found, key=repr) == sorted(unshared, key=repr)
+    assert sorted(changes, key=repr) == sorted(unshared, key=repr)
     assert old.changed(*Changes.between(old, new)) == new
-    gone = [now is None for _, _, now in found]
+    gone = [now is None for _, _, now in changes]
     assert gone == sorted(gone)
 
 

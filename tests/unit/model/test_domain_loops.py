@@ -48,8 +48,8 @@ def test_names_that_are_there_already_are_cut_out(loops: ModuleType) -> None:
 
 def test_names_above_are_counted(loops: ModuleType) -> None:
     blob = records(ONE, TWO, from_text("a.one.test."))
-    found, end = loops.parents(blob, 0)
-    assert (dict(found), end) == ({from_text("test."): 2, ONE: 1}, len(blob))
+    parents, end = loops.parents(blob, 0)
+    assert (dict(parents), end) == ({from_text("test."): 2, ONE: 1}, len(blob))
 
 
 def test_names_that_another_map_lacks_or_has_with_another_profile(loops: ModuleType) -> None:

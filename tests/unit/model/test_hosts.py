@@ -27,15 +27,15 @@ def test_ipv6_addresses_may_have_a_ttl_of_their_own() -> None:
 
 
 def test_only_selected_members_are_answered() -> None:
-    found = Selection(HOST, Family.IPV4, (OUT, ONE), failopen=False, degraded=False)
-    assert found.selected == (ONE.member,)
-    assert not found.by_fallback
+    selection = Selection(HOST, Family.IPV4, (OUT, ONE), failopen=False, degraded=False)
+    assert selection.selected == (ONE.member,)
+    assert not selection.by_fallback
 
 
 def test_stand_ins_are_answered_after_the_hosts_own() -> None:
-    found = Selection(HOST, Family.IPV4, (ONE, OUT), False, False, (STAND_IN,))
-    assert found.selected == (ONE.member, STAND_IN.member)
-    assert found.by_fallback
+    selection = Selection(HOST, Family.IPV4, (ONE, OUT), False, False, (STAND_IN,))
+    assert selection.selected == (ONE.member, STAND_IN.member)
+    assert selection.by_fallback
     unused = Selection(HOST, Family.IPV4, (ONE,), False, False, (OUT,))
     assert not unused.by_fallback
 

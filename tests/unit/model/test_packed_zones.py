@@ -23,18 +23,18 @@ WEB = RRset(A, 60, (b"\xc0\0\2\7",))
 @pytest.mark.parametrize("contents", [PLAIN, ODD], ids=["plain", "odd"])
 def test_contents_are_read_as_they_were_packed(contents: Contents) -> None:
     data = pack(contents, WHOLE)
-    found = contents_of(data)
-    assert found == contents
-    assert contents == found
-    assert dict(found.rrsets) == contents.rrsets
-    assert dict(found.rrsets.items()) == contents.rrsets
-    assert replace(found, rrsets=contents.rrsets).prefixes == contents.prefixes
-    assert set(found.prefixes) == contents.prefixes
-    assert len(found.prefixes) == len(contents.prefixes)
-    assert len(found.rrsets) == len(contents.rrsets)
-    assert found.cuts == contents.cuts
-    assert found.redirections == contents.redirections
-    assert found.has_wildcards == contents.has_wildcards
+    unpacked = contents_of(data)
+    assert unpacked == contents
+    assert contents == unpacked
+    assert dict(unpacked.rrsets) == contents.rrsets
+    assert dict(unpacked.rrsets.items()) == contents.rrsets
+    assert replace(unpacked, rrsets=contents.rrsets).prefixes == contents.prefixes
+    assert set(unpacked.prefixes) == contents.prefixes
+    assert len(unpacked.prefixes) == len(contents.prefixes)
+    assert len(unpacked.rrsets) == len(contents.rrsets)
+    assert unpacked.cuts == contents.cuts
+    assert unpacked.redirections == contents.redirections
+    assert unpacked.has_wildcards == contents.has_wildcards
     assert whole_of(data) == WHOLE
     assert origin_of(data) == (WHOLE.profile, WHOLE.file)
 
@@ -46,25 +46,25 @@ def test_a_set_may_have_more_records_than_any_answer() -> None:
 
 
 def test_different_contents_are_not_equal() -> None:
-    found = contents_of(pack(PLAIN, WHOLE))
-    assert found != contents_of(pack(ODD, WHOLE))
-    assert found != replace(PLAIN, rrsets={b"": {2: NAMES}})
+    unpacked = contents_of(pack(PLAIN, WHOLE))
+    assert unpacked != contents_of(pack(ODD, WHOLE))
+    assert unpacked != replace(PLAIN, rrsets={b"": {2: NAMES}})
 
 
 @pytest.mark.parametrize(("owner", "exists"), [(b"\1b", True), (b"\1a", False), (b"\4zzzz", False)])
 def test_a_name_without_records_may_exist(owner: Prefix, exists: bool) -> None:
-    found = contents_of(pack(PLAIN, WHOLE))
-    assert (owner in found.prefixes) is exists
-    assert owner not in found.rrsets
+    unpacked = contents_of(pack(PLAIN, WHOLE))
+    assert (owner in unpacked.prefixes) is exists
+    assert owner not in unpacked.rrsets
     assert (find(pack(PLAIN, WHOLE), owner) is not None) is exists
 
 
 def test_a_serial_is_changed_in_place() -> None:
     data = pack(PLAIN, WHOLE)
-    found = packedzones.with_serial(data, 2**32 - 1)
-    assert contents_of(found) == replace(PLAIN, soa=replace(SOA, serial=2**32 - 1))
-    assert whole_of(found) == WHOLE
-    assert packedzones.digest(found) == packedzones.digest(data)
+    renumbered = packedzones.with_serial(data, 2**32 - 1)
+    assert contents_of(renumbered) == replace(PLAIN, soa=replace(SOA, serial=2**32 - 1))
+    assert whole_of(renumbered) == WHOLE
+    assert packedzones.digest(renumbered) == packedzones.digest(data)
     assert packedzones.digest(pack(ODD, WHOLE)) != packedzones.digest(data)
 
 

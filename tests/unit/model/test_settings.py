@@ -22,6 +22,6 @@ def test_a_domain_has_the_profile_of_its_list_or_of_its_zone() -> None:
         f"{CONFIGURATION}  - {{profile: default, zone_files: shop.*}}\n", {"shop.test": soa}
     )
     names = ("customer.test", "shop.test", "example.com", "other.test")
-    found = [config.profile_of(from_text(name)) for name in names]
+    profiles = [config.profile_of(from_text(name)) for name in names]
     profile = config.profiles["default"]
-    assert found == [profile, profile, None, None]
+    assert profiles == [profile, profile, None, None]

@@ -35,12 +35,12 @@ def test_only_ok_passes() -> None:
 
 
 def test_a_host_keeps_its_families_separate_and_in_order() -> None:
-    found = host("mx1.test.", "192.0.2.2", "2001:db8::1", "192.0.2.1")
-    assert [each.target.address for each in found.considered(Family.IPV4)] == [
+    mx_host = host("mx1.test.", "192.0.2.2", "2001:db8::1", "192.0.2.1")
+    assert [each.target.address for each in mx_host.considered(Family.IPV4)] == [
         "192.0.2.2",
         "192.0.2.1",
     ]
-    assert [each.target.address for each in found.considered(Family.IPV6)] == ["2001:db8::1"]
+    assert [each.target.address for each in mx_host.considered(Family.IPV6)] == ["2001:db8::1"]
 
 
 def test_a_selection_lists_the_selected_addresses() -> None:
@@ -70,8 +70,8 @@ def test_the_rdata_of_a_soa() -> None:
 
 
 def test_existing_names_include_empty_non_terminals() -> None:
-    found = contents("a.b.c A 192.0.2.1", "test.", {"x.y": host("x.y.test.", "192.0.2.1")})
-    assert found.prefixes == {b"", b"\1c", b"\1b\1c", b"\1a\1b\1c", b"\1y", b"\1x\1y"}
+    zone_contents = contents("a.b.c A 192.0.2.1", "test.", {"x.y": host("x.y.test.", "192.0.2.1")})
+    assert zone_contents.prefixes == {b"", b"\1c", b"\1b\1c", b"\1a\1b\1c", b"\1y", b"\1x\1y"}
     assert Contents(soa(), {}).prefixes == {b""}
 
 
@@ -99,6 +99,6 @@ def test_an_endpoint_is_written_as_in_the_configuration() -> None:
 
 
 def test_a_world_answers_with_every_address() -> None:
-    found = snapshot({"test.": contents("", "test.", {"a": host("a.test.", "192.0.2.1")})})
-    assert found.answers[from_text("a.test."), A].variants == ((bytes([192, 0, 2, 1]),),)
-    assert found.answers[from_text("a.test."), AAAA].variants == ()
+    world = snapshot({"test.": contents("", "test.", {"a": host("a.test.", "192.0.2.1")})})
+    assert world.answers[from_text("a.test."), A].variants == ((bytes([192, 0, 2, 1]),),)
+    assert world.answers[from_text("a.test."), AAAA].variants == ()

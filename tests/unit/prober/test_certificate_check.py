@@ -26,9 +26,9 @@ async def check(default, by_sni=None, others=(MX2,)):
             connection.context = context(by_sni[name])
 
     def make():
-        made = context(default)
-        made.sni_callback = choose
-        return made
+        tls_context = context(default)
+        tls_context.sni_callback = choose
+        return tls_context
 
     verdicts = []
     async with peer(secured(make)) as port:

@@ -32,9 +32,9 @@ def by_name(asked: list[str | None]) -> Handler:
             connection.context = context(issued(OTHER))
 
     def make() -> ssl.SSLContext:
-        made = context()
-        made.sni_callback = choose
-        return made
+        tls_context = context()
+        tls_context.sni_callback = choose
+        return tls_context
 
     return secured(make)
 

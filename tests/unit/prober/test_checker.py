@@ -38,8 +38,8 @@ async def test_it_checks_reports_changes_and_ends_with_the_server() -> None:
     ours.send(Watch((target,), {target.key: "server1/primary"}, 5, level=logging.INFO))
 
     def tell_up() -> list[Report]:
-        found = [each for each in reports if target.key in each.states]
-        return [each for each in found if each.states[target.key].verdict is Verdict.UP]
+        matching = [each for each in reports if target.key in each.states]
+        return [each for each in matching if each.states[target.key].verdict is Verdict.UP]
 
     await until(tell_up, "a verdict")
     # A state change is reported on its own, without log lines, so that DNS answers change quickly.

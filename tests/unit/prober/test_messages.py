@@ -101,10 +101,10 @@ async def test_a_length_out_of_bounds_ends_the_channel() -> None:
 @pytest.mark.parametrize(
     "made", [print, io.BytesIO, TARGET.key.__class__.__mro__[1], struct.Struct]
 )
-def test_nothing_is_made_but_messages(made: Any) -> None:
+def test_nothing_is_made_but_messages(forbidden: Any) -> None:
     # Forge a pickle, as an attacker who controls the checker process could.
-    forged = b"c" + f"{made.__module__}\n{made.__qualname__}\n.".encode()
-    if made is tuple:
+    forged = b"c" + f"{forbidden.__module__}\n{forbidden.__qualname__}\n.".encode()
+    if forbidden is tuple:
         forged = b"crrdns.model.targets\ndataclass\n."
     with pytest.raises(pickle.UnpicklingError, match="is not allowed in a message"):
         _Reader(io.BytesIO(forged)).load()

@@ -74,7 +74,7 @@ async def test_which_failures_a_stall_discards(result: ProbeResult, void: bool) 
             await asyncio.sleep(0.01)
         stall(5)
         await asyncio.sleep(0.2)
-        down = [at for at, found in health_labels(stage.scheduler).items() if found == "down"]
+        down = [at for at, label in health_labels(stage.scheduler).items() if label == "down"]
         assert (len(down) == 0) is void
         assert (stage.scheduler.voided == 0) is not void
         assert sum(stage.scheduler.failures.values()) == len(down)

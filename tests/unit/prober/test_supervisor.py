@@ -53,11 +53,11 @@ def healths(checks: Supervisor) -> dict[str, str]:
 
 @pytest.fixture
 async def peers() -> AsyncIterator[Peers]:
-    made = Peers()
-    await made.add(ONE)
-    await made.add(TWO, REFUSES)
-    yield made
-    made.close()
+    staged = Peers()
+    await staged.add(ONE)
+    await staged.add(TWO, REFUSES)
+    yield staged
+    staged.close()
 
 
 async def test_verdicts_come_at_once_and_failures_are_counted(peers: Peers) -> None:
@@ -72,9 +72,9 @@ async def test_verdicts_come_at_once_and_failures_are_counted(peers: Peers) -> N
         assert checks.states[key].fast.last is not None
         assert list(checks.troubles()) == []
         # An unchanged request is not sent to the checker again.
-        known = checks.states
+        states_before = checks.states
         watch(checks, peers, ONE, TWO)
-        assert checks.states is known
+        assert checks.states is states_before
         watch(checks, peers, ONE, is_reload=True)
         assert (list(healths(checks)), checks.failures) == ([ONE], {})
 

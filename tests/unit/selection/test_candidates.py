@@ -31,8 +31,8 @@ def ipv4(v4, need=1, overrides=None, **changes):
     ],
 )
 def test_a_full_node_stays_only_if_most_others_are_busy(states, wanted):
-    found = ipv4(states)
-    assert (numbers(found), found.failopen) == (wanted, False)
+    selection = ipv4(states)
+    assert (numbers(selection), selection.failopen) == (wanted, False)
 
 
 def test_a_full_node_is_marked_and_explained():
@@ -81,8 +81,8 @@ def test_an_override_comes_before_a_hold():
 def test_each_of_a_hosts_own_addresses_counts_as_a_node():
     host, healths = situation("h h u")
     own = tuple(replace(each, node="mx1.example.com", role=OWN_ADDRESS) for each in host.members)
-    found = select(replace(host, members=own), healths)
-    assert numbers(found[Family.IPV4]) == "23"
+    selections = select(replace(host, members=own), healths)
+    assert numbers(selections[Family.IPV4]) == "23"
 
 
 @pytest.mark.parametrize(
@@ -92,11 +92,13 @@ def test_each_of_a_hosts_own_addresses_counts_as_a_node():
 )  # fmt: skip
 def test_weight_0_is_a_reserve_with_the_policy_proportional(states, need, wanted):
     first, *others = situation(states)[0].members
-    found = ipv4(states, need, policy="proportional", members=(replace(first, weight=0), *others))
-    assert numbers(found) == wanted
+    selection = ipv4(
+        states, need, policy="proportional", members=(replace(first, weight=0), *others)
+    )
+    assert numbers(selection) == wanted
     if states == "u u u":
-        assert found.choices[0].why == "healthy, kept in reserve: its weight is 0"
+        assert selection.choices[0].why == "healthy, kept in reserve: its weight is 0"
     if need == 2:
-        assert found.choices[0].why == (
+        assert selection.choices[0].why == (
             "healthy, returned despite its weight 0 because too few others are healthy"
         )

@@ -20,8 +20,8 @@ DOWN = Override(Verdict.DOWN, 1.0)
 def selected(v4, v6="", need=1, drained="", **options):
     host, healths = situation(v4, v6, count(need))
     overrides = {(f"server{number}", None): DOWN for number in drained}
-    found = select(host, healths, overrides, None, **options)
-    return tuple(numbers(each) + "*" * each.one_at_a_time for each in found.values())
+    selections = select(host, healths, overrides, None, **options)
+    return tuple(numbers(each) + "*" * each.one_at_a_time for each in selections.values())
 
 
 @pytest.mark.parametrize(
@@ -140,8 +140,8 @@ def test_min_healthy_is_filled_up_with_the_least_harmful(v4, need, alone, beside
 
 def test_a_secondary_never_gets_only_a_filler():
     host, healths = situation("r c", min_healthy=count(2))
-    found = select(host, healths, has_alternative=True)[Family.IPV4]
-    assert (numbers(found), found.for_secondaries) == ("12", host.members[1:])
+    selection = select(host, healths, has_alternative=True)[Family.IPV4]
+    assert (numbers(selection), selection.for_secondaries) == ("12", host.members[1:])
 
 
 def answers(states, options):
@@ -177,9 +177,9 @@ def test_the_policy_does_not_apply_while_a_host_fails_open(policy, states, optio
 
 def test_a_secondary_gets_one_of_the_addresses_that_take_turns():
     host, healths = make_host("d d d")
-    found = select(replace(host, rank=4), healths, has_alternative=True)[Family.IPV4]
-    assert [member.target.address for member in found.for_secondaries] == ["192.0.2.2"]
-    assert found.max_answers == 1
+    selection = select(replace(host, rank=4), healths, has_alternative=True)[Family.IPV4]
+    assert [member.target.address for member in selection.for_secondaries] == ["192.0.2.2"]
+    assert selection.max_answers == 1
 
 
 @pytest.mark.parametrize(
@@ -205,14 +205,14 @@ def test_a_fallback_that_does_not_pass_its_checks(spare, drained, wanted):
     fallback = replace(both, name=from_text("mx2.example.com."), members=both.members[1:])
     host = replace(both, members=both.members[:1], fallback=fallback.name)
     overrides = {(f"server{number}", None): DOWN for number in drained}
-    found = select(host, healths, overrides, fallback)[Family.IPV4]
-    assert (numbers(found), found.failopen) == (wanted, True)
+    selection = select(host, healths, overrides, fallback)[Family.IPV4]
+    assert (numbers(selection), selection.failopen) == (wanted, True)
 
 
 def test_why_an_address_that_its_agent_drains_is_out():
     host, healths = situation("a u")
-    found = select(host, healths)[Family.IPV4]
-    assert [choice.why for choice in found.choices] == ["drained by its agent", "healthy"]
+    selection = select(host, healths)[Family.IPV4]
+    assert [choice.why for choice in selection.choices] == ["drained by its agent", "healthy"]
 
 
 def test_a_host_that_fails_open_follows_the_health_of_the_other_hosts():

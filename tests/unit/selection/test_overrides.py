@@ -212,9 +212,9 @@ def test_a_host_named_like_a_node_adds_its_own_role() -> None:
     prefixes = {one.name.removesuffix(APEX): one for one in (own, empty)}
     zone = next(iter(config().zones.values()))
     contents = Contents(zone.contents.soa, {}, prefixes)
-    made = replace(config(), zones={APEX: Zone(APEX, contents)})
-    assert known_roles(made)["mx1.example.com"] == ("x", "address")
-    assert indexed_roles(made, index_of(made)) == known_roles(made)
+    changed = replace(config(), zones={APEX: Zone(APEX, contents)})
+    assert known_roles(changed)["mx1.example.com"] == ("x", "address")
+    assert indexed_roles(changed, index_of(changed)) == known_roles(changed)
 
 
 def test_overrides_of_unknown_nodes_are_idle() -> None:

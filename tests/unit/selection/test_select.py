@@ -77,12 +77,20 @@ def test_one_family(
     members: str, min_healthy: MinHealthy, selected: str, failopen: bool, degraded: bool
 ) -> None:
     host, healths = make_host(members, min_healthy=min_healthy)
-    found = select(host, healths)[Family.IPV4]
-    assert (numbers(found), found.failopen, found.degraded) == (selected, failopen, degraded)
+    selection = select(host, healths)[Family.IPV4]
+    assert (numbers(selection), selection.failopen, selection.degraded) == (
+        selected,
+        failopen,
+        degraded,
+    )
     assert select(host, healths)[Family.IPV6] == Selection(host, Family.IPV6, (), False, False)
     turned, healths = make_host("", members, min_healthy)
-    found = select(turned, healths)[Family.IPV6]
-    assert (numbers(found), found.failopen, found.degraded) == (selected, failopen, degraded)
+    selection = select(turned, healths)[Family.IPV6]
+    assert (numbers(selection), selection.failopen, selection.degraded) == (
+        selected,
+        failopen,
+        degraded,
+    )
 
 
 @pytest.mark.parametrize(
@@ -106,20 +114,21 @@ def test_one_family(
     ],
 )
 def test_two_families(v4: str, v6: str, min_healthy: MinHealthy, selected: tuple[str, str]) -> None:
-    found = select(*make_host(v4, v6, min_healthy))
-    assert (numbers(found[Family.IPV4]), numbers(found[Family.IPV6])) == selected
+    selections = select(*make_host(v4, v6, min_healthy))
+    assert (numbers(selections[Family.IPV4]), numbers(selections[Family.IPV6])) == selected
 
 
 def test_why_ipv6_is_withheld() -> None:
-    found = select(*make_host("u u", "u d", count(2)))[Family.IPV6]
+    selection = select(*make_host("u u", "u d", count(2)))[Family.IPV6]
     assert (
-        found.choices[0].why == "healthy, but too few addresses are healthy: only IPv4 is returned"
+        selection.choices[0].why
+        == "healthy, but too few addresses are healthy: only IPv4 is returned"
     )
 
 
 def test_a_family_left_to_the_other_is_degraded_and_not_failopen() -> None:
-    found = select(*make_host("u", "d d"))[Family.IPV6]
-    assert (found.failopen, found.degraded) == (False, True)
+    selection = select(*make_host("u", "d d"))[Family.IPV6]
+    assert (selection.failopen, selection.degraded) == (False, True)
 
 
 # --- Invariants that hold for any host --------------------------------------------------------
@@ -127,15 +136,18 @@ def test_a_family_left_to_the_other_is_degraded_and_not_failopen() -> None:
 
 def test_a_target_without_a_health_is_unknown() -> None:
     host, _ = make_host("d d")
-    found = select(host, {})[Family.IPV4]
-    assert [choice.assessment for choice in found.choices] == [Assessed.UNKNOWN, Assessed.UNKNOWN]
-    assert numbers(found) == "12"
+    selection = select(host, {})[Family.IPV4]
+    assert [choice.assessment for choice in selection.choices] == [
+        Assessed.UNKNOWN,
+        Assessed.UNKNOWN,
+    ]
+    assert numbers(selection) == "12"
 
 
 def test_a_host_without_members_answers_nothing() -> None:
     host, healths = make_host("")
-    for family, found in select(host, healths).items():
-        assert found == Selection(host, family, (), failopen=False, degraded=False)
+    for family, selection in select(host, healths).items():
+        assert selection == Selection(host, family, (), failopen=False, degraded=False)
 
 
 @pytest.mark.parametrize(
@@ -175,8 +187,8 @@ def test_a_host_without_members_answers_nothing() -> None:
     ],
 )
 def test_whys(v4: str, v6: str, min_healthy: MinHealthy, whys: list[str]) -> None:
-    found = select(*make_host(v4, v6, min_healthy))[Family.IPV4]
-    assert [choice.why for choice in found.choices] == whys
+    selection = select(*make_host(v4, v6, min_healthy))[Family.IPV4]
+    assert [choice.why for choice in selection.choices] == whys
 
 
 WORDS = st.lists(
@@ -189,12 +201,12 @@ NEEDS = st.builds(MinHealthy, st.integers(0, 120), st.booleans())
 @pytest.mark.untraced
 def test_any_host(v4: str, v6: str, min_healthy: MinHealthy) -> None:
     host, healths = make_host(v4, v6, min_healthy)
-    found = select(host, healths)
-    for family, selection in found.items():
+    selections = select(host, healths)
+    for family, selection in selections.items():
         check_family(host, family, selection, healths)
     if host.members:
-        assert any(selection.selected for selection in found.values())
-    for one, other in (tuple(found.values()), tuple(found.values())[::-1]):
+        assert any(selection.selected for selection in selections.values())
+    for one, other in (tuple(selections.values()), tuple(selections.values())[::-1]):
         if one.choices and not one.selected:
             assert other.selected
             assert not other.failopen or Assessed.UP in [each.assessment for each in other.choices]

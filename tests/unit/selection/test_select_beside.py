@@ -52,9 +52,9 @@ def test_the_fallback_stands_in(
     other, others_healths = make_fallback(*fallback)
     host, healths = make_host(*own)
     host = replace(host, fallback=other.name)
-    found = select(host, {**others_healths, **healths}, {}, other)
-    assert tuple(map(numbers, found.values())) == selected
-    for one, text, states in zip(found.values(), selected, own, strict=True):
+    selections = select(host, {**others_healths, **healths}, {}, other)
+    assert tuple(map(numbers, selections.values())) == selected
+    for one, text, states in zip(selections.values(), selected, own, strict=True):
         assert one.by_fallback == ("5" in text or "6" in text)
         assert one.failopen == (failopen and states == "d" and not one.by_fallback)
         assert one.degraded == (states == "d")
@@ -64,30 +64,32 @@ def test_the_fallback_must_reach_its_own_need_and_the_host_its_own() -> None:
     other, others_healths = make_fallback("u d", min_healthy=count(2))
     host, healths = make_host("u d", min_healthy=count(2))
     host = replace(host, fallback=other.name)
-    found = select(host, {**others_healths, **healths}, {}, other)[Family.IPV4]
-    assert (numbers(found), found.failopen, found.by_fallback) == ("12", True, False)
-    found = select(host, {**others_healths, **healths}, {}, replace(other, min_healthy=ONE))[
+    selection = select(host, {**others_healths, **healths}, {}, other)[Family.IPV4]
+    assert (numbers(selection), selection.failopen, selection.by_fallback) == ("12", True, False)
+    selection = select(host, {**others_healths, **healths}, {}, replace(other, min_healthy=ONE))[
         Family.IPV4
     ]
-    assert (numbers(found), found.failopen, found.by_fallback) == ("5", False, True)
+    assert (numbers(selection), selection.failopen, selection.by_fallback) == ("5", False, True)
     # The host is not degraded, because one of its own addresses is healthy.
-    assert not found.degraded
+    assert not selection.degraded
 
 
 def test_the_fallbacks_own_fallback_is_not_used() -> None:
     other, others_healths = make_fallback("d")
     host, healths = make_host("d")
     other = replace(other, fallback=from_text("mx9.example.com."))
-    found = select(replace(host, fallback=other.name), {**others_healths, **healths}, {}, other)
-    assert numbers(found[Family.IPV4]) == "1"
+    selections = select(
+        replace(host, fallback=other.name), {**others_healths, **healths}, {}, other
+    )
+    assert numbers(selections[Family.IPV4]) == "1"
 
 
 def test_why_the_fallback_stands_in_or_does_not() -> None:
     other, others_healths = make_fallback("u d 2u")
     host, healths = make_host("u d", min_healthy=count(2))
     host = replace(host, fallback=other.name)
-    found = select(host, {**others_healths, **healths}, {}, other)[Family.IPV4]
-    assert [choice.why for choice in (*found.choices, *found.stand_ins)] == [
+    selection = select(host, {**others_healths, **healths}, {}, other)[Family.IPV4]
+    assert [choice.why for choice in (*selection.choices, *selection.stand_ins)] == [
         "healthy, but too few addresses are healthy: mx3.example.com. is used instead",
         "down",
         "healthy",
@@ -95,8 +97,10 @@ def test_why_the_fallback_stands_in_or_does_not() -> None:
         "healthy, kept in reserve: a lower tier has enough healthy addresses",
     ]
     other = replace(other, min_healthy=count(3))
-    found = select(host, {**others_healths, **healths}, {}, other)[Family.IPV4]
-    assert [(choice.selected, choice.why) for choice in (*found.choices, *found.stand_ins)] == [
+    selection = select(host, {**others_healths, **healths}, {}, other)[Family.IPV4]
+    assert [
+        (choice.selected, choice.why) for choice in (*selection.choices, *selection.stand_ins)
+    ] == [
         (True, "healthy"),
         (True, "down, returned because too few are healthy (fail open)"),
         (False, "healthy, but too few addresses are healthy: the fallback host is not used"),
@@ -125,9 +129,9 @@ UP, DOWN = Override(Verdict.UP, 1.0), Override(Verdict.DOWN, 2.0, 3.0, "new disk
 )
 def test_an_override_beats_the_probes(overrides: Overrides, selected: str) -> None:
     host, healths = make_host("u d")
-    found = select(host, healths, overrides)[Family.IPV4]
-    assert numbers(found) == selected
-    for choice in found.choices:
+    selection = select(host, healths, overrides)[Family.IPV4]
+    assert numbers(selection) == selected
+    for choice in selection.choices:
         said = overrides.get((choice.member.node, "primary")) or overrides.get(
             (choice.member.node, None)
         )
@@ -140,15 +144,15 @@ def test_an_override_beats_the_probes(overrides: Overrides, selected: str) -> No
 
 def test_an_overridden_target_is_no_longer_pending() -> None:
     host, healths = make_host("u p")
-    found = select(host, healths, {("server2", None): UP})[Family.IPV4]
-    assert numbers(found) == "12"
+    selection = select(host, healths, {("server2", None): UP})[Family.IPV4]
+    assert numbers(selection) == "12"
 
 
 def test_all_down_by_override_fails_open() -> None:
     host, healths = make_host("u u")
     overrides: Overrides = {(node, None): DOWN for node in ("server1", "server2")}
-    found = select(host, healths, overrides)[Family.IPV4]
-    assert (numbers(found), found.failopen, found.degraded) == ("12", True, True)
-    assert found.choices[0].why == (
+    selection = select(host, healths, overrides)[Family.IPV4]
+    assert (numbers(selection), selection.failopen, selection.degraded) == ("12", True, True)
+    assert selection.choices[0].why == (
         "down by an operator's override (new disks), returned because the host has no safer address"
     )

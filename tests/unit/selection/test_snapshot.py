@@ -185,8 +185,8 @@ def test_only_hosts_with_a_changed_target_are_reselected() -> None:
     fewer = dict(list(healths.items())[1:])
     turned = dict(reversed(healths.items()))
     for other in (fewer, turned):
-        found = make_snapshot(config, other, None, overrides, seed=b"seed", previous=snapshot)
-        assert found == make_snapshot(config, other, None, overrides, seed=b"seed")
+        incremental = make_snapshot(config, other, None, overrides, seed=b"seed", previous=snapshot)
+        assert incremental == make_snapshot(config, other, None, overrides, seed=b"seed")
 
 
 def test_an_override_reselects_only_the_hosts_of_its_node() -> None:
@@ -243,8 +243,8 @@ def test_an_address_leaves_the_host_whose_records_its_certificate_does_not_fit()
         assert {address[-1] for address in answer.variants[0]} == others
         # The other hosts are unaffected: mx2 has no TLSA records for the certificate to match.
         for name in ("mx2.example.com.", "mx3.example.com."):
-            found = snapshot.answers[from_text(name), A]
-            assert found.variants == before.answers[from_text(name), A].variants
+            host_answer = snapshot.answers[from_text(name), A]
+            assert host_answer.variants == before.answers[from_text(name), A].variants
         why = {choice.why for choice in answer.selection.choices}
         assert ("its certificate is not valid for this host" in why) == (dane == "require")
         again = make_snapshot(config, {}, previous=snapshot)

@@ -148,8 +148,8 @@ class Seen(Table):
 
 
 def seen(table: Table) -> tuple[Seen, weakref.ref[Seen]]:
-    made = Seen(**{field.name: getattr(table, field.name) for field in fields(Table)})
-    return made, weakref.ref(made)
+    observed = Seen(**{field.name: getattr(table, field.name) for field in fields(Table)})
+    return observed, weakref.ref(observed)
 
 
 def test_a_table_is_freed_when_another_is_published_although_no_query_comes(

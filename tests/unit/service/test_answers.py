@@ -56,11 +56,11 @@ class Stage:
 
 @pytest.fixture
 async def stage() -> AsyncIterator[Stage]:
-    made = Stage()
+    staged = Stage()
     async with AsyncExitStack() as stack:
-        await made.answers.binding.start(stack)
-        await made.answers.start(stack)
-        yield made
+        await staged.answers.binding.start(stack)
+        await staged.answers.start(stack)
+        yield staged
 
 
 async def test_every_socket_answers_from_the_newest_table(stage: Stage) -> None:
@@ -70,8 +70,8 @@ async def test_every_socket_answers_from_the_newest_table(stage: Stage) -> None:
     await stage.publisher.revise(lambda _: config)
 
     async def is_new() -> bool:
-        found = [first_address(await stage.ask(query, number)) for number in (0, 1)]
-        return found == [bytes([192, 0, 2, 99])] * 2
+        addresses = [first_address(await stage.ask(query, number)) for number in (0, 1)]
+        return addresses == [bytes([192, 0, 2, 99])] * 2
 
     await until(is_new, "the change is answered")
     requests = stage.answers.traffic().requests

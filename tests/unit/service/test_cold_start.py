@@ -94,9 +94,9 @@ async def test_a_copy_of_a_user_without_a_name_is_not_run_as_root(
 
     monkeypatch.setattr(os, "geteuid", lambda: 0)
     monkeypatch.setattr(pwd, "getpwuid", nobody)
-    found = AcceptedFile(state).load(str(stage.path))
-    assert found is not None
-    monkeypatch.setattr(AcceptedFile, "load", lambda *_: replace(found, owner=64321))
+    accepted = AcceptedFile(state).load(str(stage.path))
+    assert accepted is not None
+    monkeypatch.setattr(AcceptedFile, "load", lambda *_: replace(accepted, owner=64321))
     with pytest.raises(ConfigError, match="unknown key"):
         load_or_recall(str(stage.path))
     assert "belongs to uid 64321" in caplog.text

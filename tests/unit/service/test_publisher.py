@@ -78,20 +78,20 @@ async def test_listeners_are_called_after_each_publish_and_may_fail(
     config: Config, caplog: pytest.LogCaptureFixture
 ) -> None:
     publisher = Publisher(config)
-    told: list[tuple[int, int, int]] = []
+    notifications: list[tuple[int, int, int]] = []
 
     def broken(_before: Table, _after: Table) -> None:
         raise RuntimeError("a bug")
 
     publisher.listen(broken)
     publisher.listen(
-        lambda before, after: told.append(
+        lambda before, after: notifications.append(
             (before.generation, after.generation, publisher.table.generation)
         )
     )
     publisher.begin()
     publisher.note_change()
-    assert told == [(0, 1, 1), (1, 2, 2)]
+    assert notifications == [(0, 1, 1), (1, 2, 2)]
     assert list(publisher.troubles()) == []
     assert caplog.text.count("event=listener_failed") == 2
 

@@ -43,8 +43,8 @@ async def test_a_good_reload_changes_the_answers(
         assert after.reload.last_successful
         assert after.reload.loaded_at >= before.reload.loaded_at
         # Ignore systemd watchdog messages, which may be sent in between on a slow machine.
-        told = [state for state in stage.told.states if state != "WATCHDOG=1"]
-        assert told == ["READY=1", "RELOADING=1", "READY=1"]
+        states = [state for state in stage.notifier.states if state != "WATCHDOG=1"]
+        assert states == ["READY=1", "RELOADING=1", "READY=1"]
 
     assert "event=changed server: listen changed, which takes effect after a restart" in caplog.text
 

@@ -49,14 +49,14 @@ class Running:
 
     def __init__(self, path: Path) -> None:
         self.path = path
-        config, known = resumed(load(path).config)
+        config, saved_zones = resumed(load(path).config)
         inputs = Inputs(
             assessments=lambda: self.healths,
             settle=lambda config, served: self.zone_serials.settled(config, served),
             number=lambda snapshot, served: self.zone_serials.numbered(snapshot, served),
         )
         self.publisher = Publisher(config, inputs, lambda config: self.zone_serials.adopt(config))
-        self.zone_serials = ZoneSerials(self.publisher, known)
+        self.zone_serials = ZoneSerials(self.publisher, saved_zones)
         self.healths: Mapping[TargetKey, Assessment] = self.all_up()
 
     def all_up(self, *, but: str = "") -> Mapping[TargetKey, Assessment]:
@@ -102,10 +102,10 @@ def write(path: Path, old: str = "", new: str = "", *, transfers: bool = True) -
 async def running(path: Path) -> AsyncIterator[Running]:
     """Run a publisher with serials until the block ends, then shut down cleanly."""
     async with AsyncExitStack() as stack:
-        found = Running(path)
-        await found.zone_serials.start(stack)
-        found.publisher.begin()
-        yield found
+        server = Running(path)
+        await server.zone_serials.start(stack)
+        server.publisher.begin()
+        yield server
 
 
 async def test_a_serial_moves_with_its_own_zone_alone(clock: Clock, path: Path) -> None:

@@ -46,8 +46,8 @@ async def test_answers_after_the_first_round_and_stops_clean(stage: Stage) -> No
         assert view.reload.last_successful
         assert view.executor == available()
         assert view.publish_seconds > 0
-        assert stage.told.states == ["READY=1"]
-    assert stage.told.states == ["READY=1", "STOPPING=1"]
+        assert stage.notifier.states == ["READY=1"]
+    assert stage.notifier.states == ["READY=1", "STOPPING=1"]
     with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as again:
         again.bind(("127.0.0.1", stage.port))
 
@@ -138,18 +138,18 @@ async def test_a_loop_that_stalls_is_seen(
     stalled = True
 
     def stalling(loop: UdpLoop, flags: int) -> bool:
-        found = turn(loop, flags)
+        outcome = turn(loop, flags)
         loop.progress -= int(stalled)
-        return found
+        return outcome
 
     monkeypatch.setattr(UdpLoop, "_turn", stalling)
     async with stage.running(executor="python") as service:
         await until(lambda: not service.view().healthy, "the stall")
-        assert "WATCHDOG=1" not in stage.told.states
+        assert "WATCHDOG=1" not in stage.notifier.states
         monkeypatch.setattr(answers, "_CHECK_SECONDS", 2.0)
         stalled = False
         await until(lambda: service.view().healthy, "progress")
-        assert "WATCHDOG=1" in stage.told.states
+        assert "WATCHDOG=1" in stage.notifier.states
     assert "makes no progress" in caplog.text
 
 

@@ -82,8 +82,8 @@ async def test_a_change_that_cannot_be_published_is_tried_again(
         # While publishing fails, queries are answered from the previous table and health checks
         # continue.
         assert await stage.addresses() == {"127.0.4.1", "127.0.4.2"}
-        told = "a change could not be published: see the log\n"
-        assert await healthz(stage) == (503, told)
+        message = "a change could not be published: see the log\n"
+        assert await healthz(stage) == (503, message)
         await until(lambda: not service.view().troubles, "it is published")
         assert await stage.addresses() == {"127.0.4.1"}
     assert "event=publish_failed" in caplog.text

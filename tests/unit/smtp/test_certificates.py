@@ -63,9 +63,9 @@ def test_names(chain: list[bytes], names: tuple[str, ...]) -> None:
 def test_the_first_expiry_of_the_whole_chain_counts() -> None:
     later = certificate(DNS("mx.test"), expiry=LATER)
     assert read_chain([later]).earliest_expiry == LATER.timestamp()
-    found = read_chain([later, GOOD, later])
-    assert found.earliest_expiry == EXPIRY.timestamp()
-    assert found.lifetime_seconds == (EXPIRY - BEGINNING).total_seconds()
+    chain = read_chain([later, GOOD, later])
+    assert chain.earliest_expiry == EXPIRY.timestamp()
+    assert chain.lifetime_seconds == (EXPIRY - BEGINNING).total_seconds()
 
 
 def test_names_are_bounded() -> None:
@@ -90,8 +90,8 @@ def test_broken_certificates_never_raise(changes: list[tuple[int, int]]) -> None
     broken = bytearray(GOOD)
     for place, octet in changes:
         broken[place] = octet
-    found = read_chain([bytes(broken)])
-    assert all(name.isprintable() for name in found.names)
+    chain = read_chain([bytes(broken)])
+    assert all(name.isprintable() for name in chain.names)
 
 
 def test_a_digest_is_that_of_a_certificate_in_any_form() -> None:

@@ -29,7 +29,7 @@ def directory(tmp_path: Path) -> Path:
     return tmp_path
 
 
-def made(directory: Path, text: str = TEXT) -> Snapshot:
+def snapshot_in(directory: Path, text: str = TEXT) -> Snapshot:
     return make_snapshot(load_text(directory, text), {})
 
 
@@ -44,7 +44,7 @@ def made(directory: Path, text: str = TEXT) -> Snapshot:
     ],
 )
 def test_the_answers_are_the_same(directory: Path, old: str, new: str) -> None:
-    one, other = made(directory), made(directory, TEXT.replace(old, new))
+    one, other = snapshot_in(directory), snapshot_in(directory, TEXT.replace(old, new))
     assert AnswersDigest().of(one) == AnswersDigest().of(other)
 
 
@@ -61,10 +61,10 @@ def test_the_answers_are_the_same(directory: Path, old: str, new: str) -> None:
 )
 def test_the_answers_differ(directory: Path, old: str, new: str) -> None:
     digest = AnswersDigest()
-    before = digest.of(made(directory))
-    assert digest.of(made(directory, TEXT.replace(old, new))) != before
+    before = digest.of(snapshot_in(directory))
+    assert digest.of(snapshot_in(directory, TEXT.replace(old, new))) != before
     # The digest is updated incrementally, but the result must not depend on earlier snapshots.
-    assert digest.of(made(directory)) == before
+    assert digest.of(snapshot_in(directory)) == before
 
 
 def test_overrides_count_and_verdicts_do_not(directory: Path) -> None:
@@ -79,7 +79,7 @@ def test_overrides_count_and_verdicts_do_not(directory: Path) -> None:
 
 
 def test_a_domain_that_comes_and_goes(directory: Path) -> None:
-    snapshot, digest = made(directory), AnswersDigest()
+    snapshot, digest = snapshot_in(directory), AnswersDigest()
     before, new = digest.of(snapshot), from_text("new.test")
     domains = DomainMap.of(snapshot.domains)
     more = domains.changed({new: domains[from_text("a.test")]})
@@ -93,7 +93,9 @@ def test_keys_and_several_profiles_count(directory: Path) -> None:
     two = text.replace(
         "- names: [a.test", "- {profile: other, names: [c.test]}\n  - names: [a.test"
     )
-    assert AnswersDigest().of(made(directory, text)) != AnswersDigest().of(made(directory, two))
-    plain = made(directory)
+    assert AnswersDigest().of(snapshot_in(directory, text)) != AnswersDigest().of(
+        snapshot_in(directory, two)
+    )
+    plain = snapshot_in(directory)
     once, again = signed(plain), signed(plain)
     assert AnswersDigest().of(plain) != AnswersDigest().of(once) == AnswersDigest().of(again)

@@ -123,11 +123,11 @@ def test_a_verdict_among_many_nodes_changes_entries_without_queries(
         assert {key for key in node.entries if node.entries[key] is not old_node.entries[key]} == {
             b"\0\1\0\1"
         }
-        for snapshot, made in ((before, table), (after, new)):
+        for snapshot, compiled in ((before, table), (after, new)):
             for rrtype, number in (("A", 1), ("AAAA", 28)):
                 packet = make_query(host, rrtype)
                 for turn in range(len(snapshot.answers[from_text(host), number].variants)):
-                    reply = PythonExecutor(made, turn).execute(packet, UDP4)
+                    reply = PythonExecutor(compiled, turn).execute(packet, UDP4)
                     assert reply == expected(packet, snapshot, UDP4, turn)
 
 
@@ -140,8 +140,8 @@ def test_an_answer_that_is_not_like_the_one_before_is_the_responders() -> None:
     none = replace(has, variants=())
     other = replace(has, selection=snapshot.answers[from_text(HOSTS[1]), 1].selection)
     odd = replace(entry, bodies=(b"something else",))
-    for known in ((entry, None), (None, has), (entry, none), (odd, has), (entry, other)):
-        assert turned_entry(*known, has) is None
+    for pair in ((entry, None), (None, has), (entry, none), (odd, has), (entry, other)):
+        assert turned_entry(*pair, has) is None
     assert turned_entry(entry, has, none) is None
     assert turned_entry(entry, has, has) == entry
     # The host loses its only address of this type, and then gets it back.
@@ -166,8 +166,8 @@ def test_signatures_stand_behind_the_records_of_their_set() -> None:
         return b"".join(variants[step]) + b"sig:" + sign(variants[step])[0]
 
     bodies = [b"".join(variant) for variant in variants]
-    made = signed_bodies(variants, bodies, say, sign)
-    assert made == (b"absig:<ab>", b"bcsig:<bc>", b"basig:<ab>")
+    signed = signed_bodies(variants, bodies, say, sign)
+    assert signed == (b"absig:<ab>", b"bcsig:<bc>", b"basig:<ab>")
     assert len(asked) == 1
 
 
@@ -175,5 +175,5 @@ def test_signatures_that_begin_differently_are_queried_one_by_one() -> None:
     def say(step: int) -> bytes:
         return b"%d 1:one 2:two" % step
 
-    made = signed_bodies(((b"a",), (b"b",)), (b"0", b"1"), say, lambda _: (b"one", b"two"))
-    assert made == (b"0 1:one 2:two", b"1 1:one 2:two")
+    signed = signed_bodies(((b"a",), (b"b",)), (b"0", b"1"), say, lambda _: (b"one", b"two"))
+    assert signed == (b"0 1:one 2:two", b"1 1:one 2:two")

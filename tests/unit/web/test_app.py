@@ -22,10 +22,10 @@ async def test_the_status_is_json() -> None:
         async with session.get("/api/v1/status") as response:
             assert response.status == 200
             assert response.content_type == "application/json"
-            found = await response.json()
-        assert found["generation"] == 7
-        assert [node["node"] for node in found["nodes"]][:2] == ["server1", "server2"]
-        assert found["hosts"][0]["host"] == "mx1.example.com."
+            document = await response.json()
+        assert document["generation"] == 7
+        assert [node["node"] for node in document["nodes"]][:2] == ["server1", "server2"]
+        assert document["hosts"][0]["host"] == "mx1.example.com."
 
 
 async def test_metrics_are_text_by_default_and_openmetrics_when_requested() -> None:
@@ -115,8 +115,8 @@ async def test_alerts_are_tried_on_the_control_socket(tmp_path: Path) -> None:
         control_client(FakeBackend(cluster()), tmp_path) as session,
         session.post("/api/v1/alerts/test") as response,
     ):
-        found = await response.json()
-    assert found == {"hooks": {"mail": None, "url": "cannot be reached"}}
+        document = await response.json()
+    assert document == {"hooks": {"mail": None, "url": "cannot be reached"}}
 
 
 async def test_reload_on_the_control_socket(tmp_path: Path) -> None:
@@ -157,8 +157,8 @@ async def test_text_that_a_peer_sent_arrives_whole() -> None:
 
     async with tcp_client(FakeBackend(replace(view, states=states))) as session:
         async with session.get("/api/v1/status") as response:
-            found = json.loads(await response.read())
-        assert found["nodes"][0]["last"]["text"] == nasty
+            document = json.loads(await response.read())
+        assert document["nodes"][0]["last"]["text"] == nasty
 
 
 async def test_many_clients_at_once_are_all_served() -> None:
@@ -169,8 +169,8 @@ async def test_many_clients_at_once_are_all_served() -> None:
                 await response.read()
                 return response.status
 
-        found = await asyncio.gather(*(status_of(path) for path in READ_PATHS * 15))
-        assert set(found) == {200}
+        codes = await asyncio.gather(*(status_of(path) for path in READ_PATHS * 15))
+        assert set(codes) == {200}
 
 
 @pytest.mark.parametrize(

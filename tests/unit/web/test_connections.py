@@ -131,13 +131,13 @@ async def replies(sent):
         reader, writer = client = await connect(endpoint)
         writer.write(sent)
         writer.write_eof()
-        found = await reader.read()
+        received = await reader.read()
         await close(client)
-    return found
+    return received
 
 
-def statuses(found):
-    return [int(reply[:3]) for reply in found.split(b"HTTP/1.1 ")[1:]]
+def statuses(responses):
+    return [int(reply[:3]) for reply in responses.split(b"HTTP/1.1 ")[1:]]
 
 
 @pytest.mark.parametrize(
@@ -162,9 +162,9 @@ def statuses(found):
     ids=lambda value: repr(value)[:60],
 )
 async def test_client_input_is_answered_and_not_logged(sent, wanted, end, caplog):
-    found = await replies(sent)
-    assert statuses(found) == wanted
-    assert found.endswith(end)
+    responses = await replies(sent)
+    assert statuses(responses) == wanted
+    assert responses.endswith(end)
     assert not caplog.records
 
 
@@ -180,8 +180,8 @@ async def test_expect_100_continue_is_answered():
 
 @pytest.mark.parametrize(("why", "status"), [("slow", 504), ("disk", 500)])
 async def test_a_fault_of_ours_is_answered_and_logged(why, status, caplog):
-    found = await replies(REQUEST.replace(b"/", f"/broken/{why}".encode(), 1) + REQUEST)
-    assert statuses(found) == [status, 200]
+    responses = await replies(REQUEST.replace(b"/", f"/broken/{why}".encode(), 1) + REQUEST)
+    assert statuses(responses) == [status, 200]
     assert f"event=request_failed path='/broken/{why}'" in caplog.text
 
 
@@ -270,8 +270,8 @@ async def test_an_error_quotes_the_request_without_python_syntax() -> None:
 
 @pytest.mark.parametrize(("size", "status"), [(32_000, 200), (33_000, 400)])
 async def test_the_head_is_limited_even_if_it_arrives_at_once(size, status):
-    found = await replies(REQUEST[:-2] + b"Cookie: " + b"a" * size + b"\r\n\r\n")
-    assert statuses(found) == [status]
+    responses = await replies(REQUEST[:-2] + b"Cookie: " + b"a" * size + b"\r\n\r\n")
+    assert statuses(responses) == [status]
 
 
 @pytest.mark.parametrize(

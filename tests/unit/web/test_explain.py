@@ -26,15 +26,19 @@ def selected(overrides: Overrides) -> View:
 
 def test_each_address_of_a_host_shows_its_probes_and_its_override() -> None:
     override = Override(Verdict.DOWN, UNIX_NOW - 300, UNIX_NOW + 7200, "new disks")
-    found = explanation(selected({("server1", None): override}), "MX1.example.com", "a")
-    assert (found["name"], found["type"], found["rcode"]) == ("mx1.example.com.", "A", "NOERROR")
-    first, second = found["host"]["addresses"]
+    document = explanation(selected({("server1", None): override}), "MX1.example.com", "a")
+    assert (document["name"], document["type"], document["rcode"]) == (
+        "mx1.example.com.",
+        "A",
+        "NOERROR",
+    )
+    first, second = document["host"]["addresses"]
     assert (first["address"], first["state"]) == ("192.0.2.11", "down")
     assert first["override"]["reason"] == "new disks"
     assert first["probed"] == {"state": "up", "since": UNIX_NOW - 60}
     assert second["last"]["phase"] == "banner"
     assert second["override"] is None
-    lines = [line for line in found["text"] if "server" in line]
+    lines = [line for line in document["text"] if "server" in line]
     assert lines[0].endswith(
         "; set 5m ago, for another 2h; passing its checks for 1m; ok: 250 mx ready (2s ago);"
         " passed EHLO"
@@ -44,8 +48,8 @@ def test_each_address_of_a_host_shows_its_probes_and_its_override() -> None:
 
 def test_an_override_without_an_end_and_a_target_that_was_not_probed() -> None:
     view = selected({("mx4.example.com", "address"): Override(Verdict.UP, UNIX_NOW)})
-    found = explanation(view, "mx4.example.com.", "A")
-    (line,) = [line for line in found["text"] if "203.0.113.10" in line and "mx4" in line][:1]
+    document = explanation(view, "mx4.example.com.", "A")
+    (line,) = [line for line in document["text"] if "203.0.113.10" in line and "mx4" in line][:1]
     assert line.endswith("; set 0s ago; not checked for 1m")
 
 
@@ -60,9 +64,9 @@ def test_a_target_that_is_never_checked_says_so() -> None:
 
 
 def test_a_name_without_a_host_has_no_addresses() -> None:
-    found = explanation(cluster(), "www.example.net", "MX")
-    assert (found["rcode"], found["host"]) == ("REFUSED", None)
-    assert found["text"][0].startswith("www.example.net. MX: REFUSED")
+    document = explanation(cluster(), "www.example.net", "MX")
+    assert (document["rcode"], document["host"]) == ("REFUSED", None)
+    assert document["text"][0].startswith("www.example.net. MX: REFUSED")
 
 
 def test_ages_are_in_their_largest_unit() -> None:

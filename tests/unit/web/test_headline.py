@@ -187,9 +187,9 @@ def order(reason: str = "") -> dict[str, Any]:
 def test_the_headline_shows_mail_flow_and_problems(
     nodes: list[dict[str, Any]], flow: str, concerns: list[tuple[Level, str]]
 ) -> None:
-    found = headline({"nodes": nodes, "hosts": [], **WELL}, NOW)
-    assert (found.flow, list(map(tuple, found.concerns))) == (flow, concerns)
-    assert found.level is max((level for level, _ in concerns), default=OK)
+    line = headline({"nodes": nodes, "hosts": [], **WELL}, NOW)
+    assert (line.flow, list(map(tuple, line.concerns))) == (flow, concerns)
+    assert line.level is max((level for level, _ in concerns), default=OK)
 
 
 def checked(number, check, result, state="up", warning=None, **changes):
@@ -313,9 +313,9 @@ def test_full_and_flapping_nodes_are_named():
         node(3, **{**held, "held_out": {"until": None}}),
         *(node(number, flapping=True, held_out=None) for number in (4, 5)),
     ]
-    found = headline({"nodes": nodes, "hosts": [], **WELL}, NOW)
-    assert found.flow == "Mail flows: 3 of 5 nodes up"
-    assert [each.text for each in found.concerns] == [
+    line = headline({"nodes": nodes, "hosts": [], **WELL}, NOW)
+    assert line.flow == "Mail flows: 3 of 5 nodes up"
+    assert [each.text for each in line.concerns] == [
         "overloaded (421), but kept in rotation because the other nodes are busy too: filter1",
         "filter2 is flapping, and held out until 16:01:30 UTC (1m30s) if no check fails; `rrdns"
         " node up filter2` puts it back now",
@@ -335,15 +335,15 @@ def test_the_servers_own_faults_come_first_and_once() -> None:
         "hosts": [],
         **WELL,
     }
-    found = headline(document, NOW)
-    assert found.flow == "Cannot tell whether mail flows: this server can check no node"
-    assert [each.text for each in found.concerns] == [
+    line = headline(document, NOW)
+    assert line.flow == "Cannot tell whether mail flows: this server can check no node"
+    assert [each.text for each in line.concerns] == [
         "not ready yet: no queries are being answered",
         why,
     ]
     # In a cluster, mail flow is known even if this server cannot run checks, because its peers can.
-    found = headline({**document, "cluster": {}}, NOW)
-    assert found.flow == "Mail flows: 1 of 1 node up"
+    line = headline({**document, "cluster": {}}, NOW)
+    assert line.flow == "Mail flows: 1 of 1 node up"
 
 
 def test_the_peers_view_of_nodes_that_cannot_be_checked_here() -> None:
@@ -373,9 +373,9 @@ def test_the_peers_view_of_nodes_that_cannot_be_checked_here() -> None:
     ]
     # In a cluster, the peers' votes decide the state of a node that this server cannot check.
     voted = [node(1, "down", last=BLOCKED, votes={"ns2": "down"}), node(2, last=BLOCKED)]
-    found = headline({"nodes": voted, "hosts": [], **WELL, "blind": True, "cluster": {}}, NOW)
-    assert found.flow == "Mail flows: 1 of 2 nodes up"
-    assert found.concerns[-1].text == (
+    line = headline({"nodes": voted, "hosts": [], **WELL, "blind": True, "cluster": {}}, NOW)
+    assert line.flow == "Mail flows: 1 of 2 nodes up"
+    assert line.concerns[-1].text == (
         "filter1 is down since 15:50 UTC (10m): the cluster voted it down (ns2 down)"
     )
 
@@ -386,8 +386,8 @@ def test_hosts_without_healthy_addresses() -> None:
         host(1, "ipv6", failopen=True, degraded=True),
         host(2, degraded=True),
     ]
-    found = headline({"nodes": [node(1)], "hosts": hosts, **WELL}, NOW)
-    assert [each.text for each in found.concerns] == [
+    line = headline({"nodes": [node(1)], "hosts": hosts, **WELL}, NOW)
+    assert [each.text for each in line.concerns] == [
         "mx1.example.com (IPv4, IPv6): failing open, because too few addresses are healthy",
         "mx2.example.com (IPv4): no healthy address of its own, so senders go to the next MX",
     ]
@@ -396,10 +396,10 @@ def test_hosts_without_healthy_addresses() -> None:
 def test_mail_does_not_flow_where_no_name_of_the_mx_is_answered() -> None:
     # The hosts are withheld (not served), as when their zone is signed but its key is missing.
     hosts = [host(1, withheld=True), host(2, withheld=True)]
-    found = headline({"nodes": [node(1)], "hosts": hosts, **WELL}, NOW)
-    assert found.flow == "Mail does not flow: the MX host names are not being served"
-    found = headline({"nodes": [node(1)], "hosts": [*hosts, host(3)], **WELL}, NOW)
-    assert found.flow == "Mail flows: 1 of 1 node up"
+    line = headline({"nodes": [node(1)], "hosts": hosts, **WELL}, NOW)
+    assert line.flow == "Mail does not flow: the MX host names are not being served"
+    line = headline({"nodes": [node(1)], "hosts": [*hosts, host(3)], **WELL}, NOW)
+    assert line.flow == "Mail flows: 1 of 1 node up"
 
 
 def test_other_concerns_in_a_status() -> None:

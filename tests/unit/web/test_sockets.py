@@ -29,9 +29,9 @@ def connects(path: Path) -> bool:
 @pytest.mark.parametrize("address", ["127.0.0.1", "::1"])
 def test_port_0_takes_a_free_one_and_reports_it(address: str) -> None:
     bound = bind_tcp(Endpoint(address, 0))
-    found = tcp_endpoint(bound)
-    assert found.address == address
-    socket.create_connection((found.address, found.port)).close()
+    endpoint = tcp_endpoint(bound)
+    assert endpoint.address == address
+    socket.create_connection((endpoint.address, endpoint.port)).close()
     bound.close()
 
 
@@ -164,9 +164,9 @@ def test_a_missing_directory_is_one_clear_line(tmp_path: Path) -> None:
 def test_a_path_too_long_for_a_socket_is_one_clear_line(tmp_path: Path) -> None:
     path = tmp_path / ("x" * 120)
 
-    found = refusal(path)
-    assert found.startswith(f"cannot create the control socket {path}: ")
-    assert found.endswith("; set server.control to another path")
+    message = refusal(path)
+    assert message.startswith(f"cannot create the control socket {path}: ")
+    assert message.endswith("; set server.control to another path")
 
 
 def test_the_socket_of_a_successor_stays(tmp_path: Path) -> None:

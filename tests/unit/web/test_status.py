@@ -20,15 +20,15 @@ from rrdns.web.status import status
 
 
 def test_the_status_of_a_cluster_is_the_designs_json() -> None:
-    found = json.loads(json.dumps(status(cluster())))
-    up, down = found["nodes"][:2]
+    document = json.loads(json.dumps(status(cluster())))
+    up, down = document["nodes"][:2]
     assert (up["failed"], up["tested"], up["warnings"]) == ([], ["tcp", "banner", "ehlo"], [])
     assert (down["failed"], down["tested"], down["last"]["check"]) == (["fast"], [], "fast")
     assert down["checks"] == {
         "fast": {"state": "down", "last": down["last"], "failure": down["last"]}
     }
     assert (up["pending"], up["accepted_before"], up["checks"]["fast"]["failure"]) == ([], [], None)
-    for node in found["nodes"]:
+    for node in document["nodes"]:
         for key in (
             "checks",
             "failed",
@@ -40,7 +40,7 @@ def test_the_status_of_a_cluster_is_the_designs_json() -> None:
         ):
             del node[key]
         (node["last"] or {}).pop("check", None)
-    assert found == {
+    assert document == {
         "name": "",
         "version": __version__,
         "generation": 7,
@@ -146,19 +146,19 @@ def test_a_host_whose_addresses_are_all_down_answers_with_all_and_says_so() -> N
         out={"192.0.2.11": Assessed.DOWN},
         failopen=True,
     )
-    (found,) = status(view)["hosts"]
-    assert found["failopen"] is True
-    assert found["degraded"] is True
-    assert found["addresses"] == ["192.0.2.11"]
+    (entry,) = status(view)["hosts"]
+    assert entry["failopen"] is True
+    assert entry["degraded"] is True
+    assert entry["addresses"] == ["192.0.2.11"]
 
 
 def test_a_host_in_a_signed_zone_without_its_key_is_withheld() -> None:
     view = make_view(host("mx1.example.com.", member("server1", "primary", "192.0.2.11")))
-    (found,) = status(view)["hosts"]
-    assert "withheld" not in found
+    (entry,) = status(view)["hosts"]
+    assert "withheld" not in entry
     snapshot = replace(view.snapshot, withheld=frozenset({from_text("example.com.")}))
-    (found,) = status(replace(view, snapshot=snapshot))["hosts"]
-    assert found["withheld"] is True
+    (entry,) = status(replace(view, snapshot=snapshot))["hosts"]
+    assert entry["withheld"] is True
 
 
 def test_the_error_of_a_refused_reload_is_shown() -> None:
@@ -172,8 +172,8 @@ def test_an_override_beats_the_probe_results() -> None:
     role = Override(Verdict.UP, UNIX_NOW - 20)
     overrides: Overrides = {("server1", None): node, ("server2", "primary"): role}
     view = replace(cluster(), overrides=overrides, saved_overrides={("server1", None): node})
-    found = status(view)
-    assert found["overrides"] == [
+    document = status(view)
+    assert document["overrides"] == [
         {
             "node": "server1", "role": None, "state": "down", "since": UNIX_NOW - 30,
             "until": UNIX_NOW + 7200, "reason": "new disks", "idle": False, "kept": True,
@@ -183,7 +183,7 @@ def test_an_override_beats_the_probe_results() -> None:
             "until": None, "reason": "", "idle": True, "kept": False,
         },
     ]  # fmt: skip
-    by_address = {node["address"]: node for node in reversed(found["nodes"])}
+    by_address = {node["address"]: node for node in reversed(document["nodes"])}
     server1, server2 = by_address["192.0.2.11"], by_address["192.0.2.21"]
     assert (server1["state"], server1["since"]) == ("down", UNIX_NOW - 30)
     assert server1["probed"] == {"state": "up", "since": UNIX_NOW - 60}

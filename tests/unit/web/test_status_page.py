@@ -67,8 +67,8 @@ class Reader(HTMLParser):
 
 
 def render(view: View) -> str:
-    found = status.summary(view), list(status.nodes(view)), list(status.hosts(view))
-    return "".join(page.render(view, *found))
+    parts = status.summary(view), list(status.nodes(view)), list(status.hosts(view))
+    return "".join(page.render(view, *parts))
 
 
 def read(view: View) -> Reader:

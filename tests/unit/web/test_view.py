@@ -6,8 +6,8 @@ from rrdns.web.view import in_rotation, selections, uses
 
 
 def test_each_use_of_a_target_is_listed_once() -> None:
-    found = [use.labels for use in uses(cluster().config)]
-    assert found == [
+    labels = [use.labels for use in uses(cluster().config)]
+    assert labels == [
         ("server1", "primary", "192.0.2.11", "25"),
         ("server2", "primary", "192.0.2.21", "25"),
         ("server2", "primary", "2001:db8::21", "25"),
@@ -17,8 +17,8 @@ def test_each_use_of_a_target_is_listed_once() -> None:
 
 
 def test_hosts_are_listed_in_the_families_in_which_they_have_addresses() -> None:
-    found = [(one.name, selection.family) for one, selection in selections(cluster())]
-    assert found == [
+    pairs = [(one.name, selection.family) for one, selection in selections(cluster())]
+    assert pairs == [
         (b"\x03mx1\x07example\x03com\x00", Family.IPV4),
         (b"\x03mx1\x07example\x03com\x00", Family.IPV6),
         (b"\x03mx2\x07example\x03com\x00", Family.IPV4),

@@ -212,8 +212,8 @@ def test_generate_directives_are_counted(monkeypatch):
 @pytest.mark.parametrize("end", [")", "( ) )", "x" * 300_001], ids=["simple", "nested", "long"])
 def test_line_numbers_hold_after_a_record_of_very_many_lines(end):
     word = "x" * 99 + "\n"
-    found = entries("a TXT (\n" + word * 10_000 + f"{end}\nwww A 192.0.2.1\n")
-    assert [(each.line, each.problem) for each in found] == [(1, lines.TOO_LONG), (10_003, None)]
+    parsed = entries("a TXT (\n" + word * 10_000 + f"{end}\nwww A 192.0.2.1\n")
+    assert [(each.line, each.problem) for each in parsed] == [(1, lines.TOO_LONG), (10_003, None)]
 
 
 def test_an_oversized_txt_record_is_refused():

@@ -5,7 +5,7 @@ cdef result_t read_file(
 ) noexcept nogil:
     """Read all entries into `records`."""
     global buffer_size, record_count
-    cdef result_t found
+    cdef result_t result
     cdef token_t token
     cdef bint is_blank
     buffer_size = record_count = 0
@@ -26,11 +26,11 @@ cdef result_t read_file(
         token = next_token()
         if token == WORD:
             if not is_blank and reader.word[0] == c"$":
-                found = read_directive()
+                result = read_directive()
             else:
-                found = read_record(is_blank)
-            if found != IS_FINE:
-                return found
+                result = read_record(is_blank)
+            if result != IS_FINE:
+                return result
             token = next_token()
         if token != NOTHING:
             return IS_ODD
@@ -122,7 +122,7 @@ cdef bint is_word(const char *upper, uint32_t size) noexcept nogil:
 cdef result_t read_directive() noexcept nogil:
     cdef uint8_t name[MAX_NAME]
     cdef uint32_t size = 0
-    cdef result_t found
+    cdef result_t result
     if is_word("$TTL", 4):
         if next_token() != WORD or not read_ttl(&reader.default_ttl):
             return IS_ODD
@@ -130,11 +130,11 @@ cdef result_t read_directive() noexcept nogil:
         return IS_FINE
     if not is_word("$ORIGIN", 7) or next_token() != WORD:
         return IS_ODD
-    found = read_name(name, &size, True)
-    if found == IS_FINE:
+    result = read_name(name, &size, True)
+    if result == IS_FINE:
         memcpy(reader.origin, name, size)
         reader.origin_size = size
-    return found
+    return result
 
 
 cdef result_t read_record(bint is_blank) noexcept nogil:
@@ -143,7 +143,7 @@ cdef result_t read_record(bint is_blank) noexcept nogil:
     cdef uint8_t name[MAX_NAME]
     cdef uint32_t size = 0, ttl = 0, start
     cdef bint has_ttl = False
-    cdef result_t found
+    cdef result_t result
     cdef record_t *record
     if is_blank:
         if not reader.owner_size and not (
@@ -151,9 +151,9 @@ cdef result_t read_record(bint is_blank) noexcept nogil:
         ):
             return IS_ODD
     else:
-        found = read_name(name, &size, True)
-        if found != IS_FINE:
-            return found
+        result = read_name(name, &size, True)
+        if result != IS_FINE:
+            return result
         if not take_owner(name, size) or next_token() != WORD:
             return IS_ODD
     while True:

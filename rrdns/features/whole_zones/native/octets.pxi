@@ -1,6 +1,6 @@
 # Serializes names and RRsets into the format of `rrdns.model.packed_zones`.
 
-cdef bint write_zone(made_t *made, const made_t *rest, bytes mname):
+cdef bint write_zone(buffer_t *output, const buffer_t *rest, bytes mname):
     """Write the packed zone, with the trailer `rest` after its names; false if it does not fit."""
     cdef int number, at, cuts = names[0].is_cut
     cdef uint32_t places, flags = IS_SERIAL_GIVEN
@@ -18,33 +18,33 @@ cdef bint write_zone(made_t *made, const made_t *rest, bytes mname):
     sort_names()
     if cuts:
         flags |= HAS_CUTS
-    put32(made, flags << 24)
-    put32(made, name_count)
-    put32(made, cuts)
-    made.size = HEAD_OCTETS + 4 * (name_count + cuts)
-    if made.size > made.capacity // 2:
+    put32(output, flags << 24)
+    put32(output, name_count)
+    put32(output, cuts)
+    output.size = HEAD_OCTETS + 4 * (name_count + cuts)
+    if output.size > output.capacity // 2:
         return False
     places, cuts = HEAD_OCTETS, 0
     for at in range(name_count):
         name = &names[order[at]]
-        store32(made.octets + places + 4 * at, made.size)
+        store32(output.octets + places + 4 * at, output.size)
         if name.is_cut:
-            store32(made.octets + places + 4 * (name_count + cuts), made.size)
+            store32(output.octets + places + 4 * (name_count + cuts), output.size)
             cuts += 1
-        put8(made, name.size)
-        put(made, name.octets, name.size)
-        put8(made, name.is_cut)
-        put16(made, name.sets)
+        put8(output, name.size)
+        put(output, name.octets, name.size)
+        put8(output, name.is_cut)
+        put16(output, name.sets)
         number = name.first
         while number >= 0:
             if number == 0 and mname is not None:
-                write_soa(made, mname)
+                write_soa(output, mname)
             else:
-                write_set(made, &sets[number])
+                write_set(output, &sets[number])
             number = sets[number].next
-    store32(made.octets + HEAD_OCTETS - 4, made.size)
-    put(made, rest.octets, rest.size)
-    return not made.is_full and not rest.is_full
+    store32(output.octets + HEAD_OCTETS - 4, output.size)
+    put(output, rest.octets, rest.size)
+    return not output.is_full and not rest.is_full
 
 
 cdef void sort_names() noexcept nogil:
@@ -59,42 +59,42 @@ cdef void sort_names() noexcept nogil:
 
 
 cdef inline bint is_before(const name_t *one, const name_t *other) noexcept nogil:
-    cdef int found = memcmp(one.octets, other.octets, min(one.size, other.size))
-    return found < 0 or (found == 0 and one.size < other.size)
+    cdef int difference = memcmp(one.octets, other.octets, min(one.size, other.size))
+    return difference < 0 or (difference == 0 and one.size < other.size)
 
 
-cdef void write_set(made_t *made, const set_t *found) noexcept nogil:
-    cdef int number = found.first
+cdef void write_set(buffer_t *output, const set_t *rrset) noexcept nogil:
+    cdef int number = rrset.first
     cdef uint32_t octets = 0
-    if found.packed != NULL:
-        put(made, found.packed, found.packed_size)
+    if rrset.packed != NULL:
+        put(output, rrset.packed, rrset.packed_size)
         return
     while number >= 0:
         octets += 2 + records[number].size
         number = records[number].next
-    put16(made, found.rrtype)
-    put32(made, found.ttl)
-    put16(made, found.count)
-    put32(made, octets)
-    number = found.first
+    put16(output, rrset.rrtype)
+    put32(output, rrset.ttl)
+    put16(output, rrset.count)
+    put32(output, octets)
+    number = rrset.first
     while number >= 0:
-        put16(made, records[number].size)
-        put(made, records[number].rdata, records[number].size)
+        put16(output, records[number].size)
+        put(output, records[number].rdata, records[number].size)
         number = records[number].next
 
 
-cdef void write_soa(made_t *made, bytes mname) noexcept:
+cdef void write_soa(buffer_t *output, bytes mname) noexcept:
     """Write the SOA RRset with its MNAME replaced by `mname`."""
     cdef const record_t *soa = &records[sets[0].first]
     cdef uint32_t own = name_octets(soa.rdata)
     cdef uint32_t size = soa.size - own + <uint32_t> PyBytes_GET_SIZE(mname)
-    put16(made, TYPE_SOA)
-    put32(made, soa.ttl)
-    put16(made, 1)
-    put32(made, 2 + size)
-    put16(made, size)
-    put(made, <const uint8_t *> PyBytes_AS_STRING(mname), PyBytes_GET_SIZE(mname))
-    put(made, soa.rdata + own, soa.size - own)
+    put16(output, TYPE_SOA)
+    put32(output, soa.ttl)
+    put16(output, 1)
+    put32(output, 2 + size)
+    put16(output, size)
+    put(output, <const uint8_t *> PyBytes_AS_STRING(mname), PyBytes_GET_SIZE(mname))
+    put(output, soa.rdata + own, soa.size - own)
 
 
 cdef inline uint32_t name_octets(const uint8_t *name) noexcept nogil:
@@ -104,37 +104,37 @@ cdef inline uint32_t name_octets(const uint8_t *name) noexcept nogil:
     return size + 1
 
 
-cdef inline made_t made_in(uint8_t *octets) noexcept nogil:
-    """Return an empty output buffer over `octets`, which must hold `MADE_OCTETS` bytes."""
-    cdef made_t made
-    made.octets, made.size, made.capacity, made.is_full = octets, 0, MADE_OCTETS, False
-    return made
+cdef inline buffer_t buffer_in(uint8_t *octets) noexcept nogil:
+    """Return an empty output buffer over `octets`, which must hold `BUFFER_OCTETS` bytes."""
+    cdef buffer_t output
+    output.octets, output.size, output.capacity, output.is_full = octets, 0, BUFFER_OCTETS, False
+    return output
 
 
-cdef inline void put(made_t *made, const uint8_t *octets, Py_ssize_t size) noexcept nogil:
+cdef inline void put(buffer_t *output, const uint8_t *octets, Py_ssize_t size) noexcept nogil:
     """Append bytes to an output buffer, or set `is_full` if they do not fit."""
-    if made.is_full or size > made.capacity - made.size:
-        made.is_full = True
+    if output.is_full or size > output.capacity - output.size:
+        output.is_full = True
     elif size:
-        memcpy(made.octets + made.size, octets, size)
-        made.size += <uint32_t> size
+        memcpy(output.octets + output.size, octets, size)
+        output.size += <uint32_t> size
 
 
-cdef inline void put8(made_t *made, uint32_t value) noexcept nogil:
+cdef inline void put8(buffer_t *output, uint32_t value) noexcept nogil:
     cdef uint8_t octet = <uint8_t> value
-    put(made, &octet, 1)
+    put(output, &octet, 1)
 
 
-cdef inline void put16(made_t *made, uint32_t value) noexcept nogil:
+cdef inline void put16(buffer_t *output, uint32_t value) noexcept nogil:
     cdef uint8_t octets[2]
     octets[0], octets[1] = <uint8_t> (value >> 8), <uint8_t> value
-    put(made, octets, 2)
+    put(output, octets, 2)
 
 
-cdef inline void put32(made_t *made, uint32_t value) noexcept nogil:
+cdef inline void put32(buffer_t *output, uint32_t value) noexcept nogil:
     cdef uint8_t octets[4]
     store32(octets, value)
-    put(made, octets, 4)
+    put(output, octets, 4)
 
 
 cdef inline void store32(uint8_t *place, uint32_t value) noexcept nogil:

@@ -103,11 +103,11 @@ cdef int find_set(int name, uint32_t rrtype) noexcept nogil:
 cdef set_t *add_set(int name, uint32_t rrtype) noexcept nogil:
     """Add an empty RRset to a name. `sets` has a slot for each record and each name."""
     global set_count
-    cdef set_t *found = &sets[set_count]
-    found.next = found.first = found.last = -1
-    found.rrtype = rrtype
-    found.ttl = found.count = found.packed_size = 0
-    found.packed = NULL
+    cdef set_t *rrset = &sets[set_count]
+    rrset.next = rrset.first = rrset.last = -1
+    rrset.rrtype = rrtype
+    rrset.ttl = rrset.count = rrset.packed_size = 0
+    rrset.packed = NULL
     if names[name].last >= 0:
         sets[names[name].last].next = set_count
     else:
@@ -115,31 +115,31 @@ cdef set_t *add_set(int name, uint32_t rrtype) noexcept nogil:
     names[name].last = set_count
     names[name].sets += 1
     set_count += 1
-    return found
+    return rrset
 
 
 cdef bint add_record(int name, int number) noexcept nogil:
     """Add a record to its RRset; false if it is a duplicate or has a different TTL."""
     cdef record_t *record = &records[number]
     cdef int place = find_set(name, record.rrtype), each
-    cdef set_t *found
+    cdef set_t *rrset
     record.next = -1
     if place < 0:
-        found = add_set(name, record.rrtype)
-        found.ttl = record.ttl
-        found.first = number
+        rrset = add_set(name, record.rrtype)
+        rrset.ttl = record.ttl
+        rrset.first = number
     else:
-        found = &sets[place]
-        if found.ttl != record.ttl:
+        rrset = &sets[place]
+        if rrset.ttl != record.ttl:
             return False
-        each = found.first
+        each = rrset.first
         while each >= 0:
             if is_alike(&records[each], record):
                 return False
             each = records[each].next
-        records[found.last].next = number
-    found.last = number
-    found.count += 1
+        records[rrset.last].next = number
+    rrset.last = number
+    rrset.count += 1
     return True
 
 
@@ -158,7 +158,7 @@ cdef bint is_alike(const record_t *one, const record_t *other) noexcept nogil:
 
 # --- Overlaying the profile's records on a zone ---
 
-cdef bint cover(made_t *rest, tuple over, bytes mname, bint *is_replaced):
+cdef bint cover(buffer_t *rest, tuple over, bytes mname, bint *is_replaced):
     """Overlay the profile's RRsets, saving the replaced originals in the trailer `rest`.
 
     Returns false if an RRset conflicts with the zone. Sets `is_replaced` if any original had
@@ -192,33 +192,33 @@ cdef bint cover(made_t *rest, tuple over, bytes mname, bint *is_replaced):
 
 
 cdef void cover_set(
-    made_t *rest, int name, uint32_t rrtype, bytes packed, bint *is_replaced,
+    buffer_t *rest, int name, uint32_t rrtype, bytes packed, bint *is_replaced,
 ) noexcept:
     """Set a profile's RRset at a name, saving any original in the trailer `rest`."""
     cdef int number = find_set(name, rrtype)
-    cdef set_t *found
+    cdef set_t *rrset
     cdef uint32_t start
     if number < 0:
-        found = add_set(name, rrtype)
+        rrset = add_set(name, rrtype)
     else:
-        found = &sets[number]
+        rrset = &sets[number]
         put8(rest, names[name].size)
         put(rest, names[name].octets, names[name].size)
         start = rest.size
-        write_set(rest, found)
+        write_set(rest, rrset)
         if not rest.is_full and is_same(
             rest.octets + start, rest.size - start,
             <const uint8_t *> PyBytes_AS_STRING(packed), PyBytes_GET_SIZE(packed),
         ):
             rest.size = start
-            write_same(rest, found)
+            write_same(rest, rrset)
         else:
             is_replaced[0] = True
-    found.packed = <const uint8_t *> PyBytes_AS_STRING(packed)
-    found.packed_size = PyBytes_GET_SIZE(packed)
+    rrset.packed = <const uint8_t *> PyBytes_AS_STRING(packed)
+    rrset.packed_size = PyBytes_GET_SIZE(packed)
 
 
-cdef void cover_soa(made_t *rest, bytes mname) noexcept:
+cdef void cover_soa(buffer_t *rest, bytes mname) noexcept:
     """Save the SOA's original MNAME in the trailer, as an empty RRset if it equals `mname`."""
     cdef const uint8_t *own = records[sets[0].first].rdata
     cdef uint32_t size = name_octets(own)
@@ -243,10 +243,10 @@ cdef inline bint is_same(
     return one_size == other_size and not memcmp(one + 6, other + 6, one_size - 6)
 
 
-cdef void write_same(made_t *rest, const set_t *found) noexcept nogil:
+cdef void write_same(buffer_t *rest, const set_t *rrset) noexcept nogil:
     """Save only the type and TTL of an original RRset whose records equal the profile's."""
-    put16(rest, found.rrtype)
-    put32(rest, found.ttl)
+    put16(rest, rrset.rrtype)
+    put32(rest, rrset.ttl)
     put16(rest, 0)
     put32(rest, 0)
 

@@ -28,7 +28,7 @@ class _Result:
         checked = check("rrdns.yaml", f"domains:\n{items}")
         assert checked.problems == []
         report = make_report(f"domains:\n{items}")
-        found = DomainSet(report, OWN)
+        domains = DomainSet(report, OWN)
         for index, entry in enumerate(checked.root.domains):
             file = None
             if entry.file is not None:
@@ -36,12 +36,12 @@ class _Result:
                 file = SourceFile(entry.file, (text or "").encode())
                 if text is None:
                     file = SourceFile(entry.file, failure="No such file")
-            found.add(index, entry, PROFILES.get(entry.profile), list(PROFILES), file)
-        self.read = found.finish()
+            domains.add(index, entry, PROFILES.get(entry.profile), list(PROFILES), file)
+        self.read = domains.finish()
         self.domains = _shown(self.read.domains)
         self.lists = {name: _shown(each) for name, each in self.read.lists.items()}
         self.said = said(report)
-        self.bad_lines = [(each.line, each.message) for each in found.bad_lines]
+        self.bad_lines = [(each.line, each.message) for each in domains.bad_lines]
 
 
 def _shown(domains: Any) -> dict[str, str]:
@@ -68,11 +68,11 @@ def test_an_item_that_gives_no_domain() -> None:
     assert _Result("- {names: [a.test], profile: other}\n").said == [
         "error: there is no profile other: the profiles are default, parked"
     ]
-    (told,) = _Result("- {profile: default}\n").said
-    assert told.startswith("error: this item has no source of domains: set names, file, ")
+    (message,) = _Result("- {profile: default}\n").said
+    assert message.startswith("error: this item has no source of domains: set names, file, ")
     assert _Result("- {file: gone}\n", gone=None).said == ["error: cannot read gone: No such file"]
-    (told,) = _Result("- {file: list}\n", list="\n").said
-    assert told.startswith("warning: there is no domain in this file")
+    (message,) = _Result("- {file: list}\n", list="\n").said
+    assert message.startswith("warning: there is no domain in this file")
 
 
 def test_a_name_that_stands_twice_keeps_its_first_profile() -> None:
@@ -113,9 +113,9 @@ def test_a_server_leaves_out_a_name_that_a_zone_has_wherever_it_stands(tmp_path:
 
 def test_websites_without_their_domain_are_reported_once() -> None:
     said = _Result("- {file: list}", list="www.a.test\nb.test\nwww.b.test\nwww.c.test\n").said
-    (told,) = [line for line in said if "looks like a website" in line]
-    assert "www.a.test looks like a website; its mail domain a.test" in told
-    assert "(2 such names in all)" in told
+    (message,) = [line for line in said if "looks like a website" in line]
+    assert "www.a.test looks like a website; its mail domain a.test" in message
+    assert "(2 such names in all)" in message
     assert _Result("- {file: list}", list="b.test\nwww.b.test\n").said == []
 
 

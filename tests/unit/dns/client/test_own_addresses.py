@@ -19,8 +19,8 @@ def test_an_address_that_can_be_bound_may_be_of_another_machine() -> None:
         for version in ("4", "6"):
             # Allow binding non-local addresses, as hosts that run keepalived do.
             inside.run("sysctl", "-w", f"net.ipv{version}.ip_nonlocal_bind=1")
-        found = inside.run(sys.executable, "-c", SHOW.format(OTHERS + OWN))
-    assert found.split() == OWN
+        output = inside.run(sys.executable, "-c", SHOW.format(OTHERS + OWN))
+    assert output.split() == OWN
 
 
 @pytest.mark.parametrize(

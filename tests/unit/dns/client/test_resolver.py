@@ -70,8 +70,8 @@ def test_the_system_resolvers_match_the_c_library(tmp_path):
         "# nameserver 192.0.2.1\n; x\nsearch test\noptions edns0 rotate\nnameserver\n"
         "nameserver 192.0.2.53 # mine\r\n  nameserver\tfe80::1%lo\nnameserver dns.test\n"
     )
-    found = [each.address for each in system_resolvers(str(file))]
-    assert found == ["192.0.2.53", "fe80::1%lo"]
+    addresses = [each.address for each in system_resolvers(str(file))]
+    assert addresses == ["192.0.2.53", "fe80::1%lo"]
     file.write_text("options edns0\n")
     for path in (file, tmp_path / "none"):
         assert system_resolvers(str(path)) == (Endpoint("127.0.0.1", 53),)

@@ -54,8 +54,8 @@ def python(code: str, *words: str) -> list[str]:
 
 def test_there_is_a_channel_for_each_key() -> None:
     assert list(hooks(AlertSettings())) == []
-    found = dict(hooks(AlertSettings(("a",), ("b",), "http://c/")))
-    assert {name: type(hook) for name, hook in found.items()} == {
+    channels = dict(hooks(AlertSettings(("a",), ("b",), "http://c/")))
+    assert {name: type(hook) for name, hook in channels.items()} == {
         "mail": Mail,
         "command": Command,
         "url": Page,
@@ -419,10 +419,10 @@ def sendmail(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 
 async def test_mail_leaves_by_the_program_sendmail(sendmail: Path) -> None:
     await Mail(["ops@example.com", "root"]).send(MESSAGE)
-    found = (sendmail.parent / "mail").read_text()
-    assert found.startswith("['-i', 'ops@example.com', 'root']To: ops@example.com, root\n")
-    assert "\nSubject: ns1: filter2 =?utf-8?" in found
-    assert "\nfilter2 täkes no mail\n" in found
+    mail = (sendmail.parent / "mail").read_text()
+    assert mail.startswith("['-i', 'ops@example.com', 'root']To: ops@example.com, root\n")
+    assert "\nSubject: ns1: filter2 =?utf-8?" in mail
+    assert "\nfilter2 täkes no mail\n" in mail
 
 
 @pytest.mark.parametrize("takes", [True, False])

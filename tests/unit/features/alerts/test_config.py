@@ -33,23 +33,23 @@ def test_the_time_between_reminders(key: str, seconds: float | None) -> None:
 
 
 def test_one_value_is_enough() -> None:
-    found, told = read("mail: root, command: tell, url: 'https://chat.example/hook'")
-    assert told == []
-    assert found == AlertSettings(("root",), ("tell",), "https://chat.example/hook")
+    settings, messages = read("mail: root, command: tell, url: 'https://chat.example/hook'")
+    assert messages == []
+    assert settings == AlertSettings(("root",), ("tell",), "https://chat.example/hook")
 
 
 def test_paths_are_relative_to_the_configuration() -> None:
-    found, told = read(
+    settings, messages = read(
         "mail: [a@example.com, a@example.com], command: [./tell, loud],"
         " url: {url: 'https://me:secret@chat.example/hook', headers_file: hook.headers}"
     )
-    assert found == AlertSettings(
+    assert settings == AlertSettings(
         ("a@example.com",),
         ("/etc/rrdns/./tell", "loud"),
         "https://me:secret@chat.example/hook",
         "/etc/rrdns/hook.headers",
     )
-    assert told == [
+    assert messages == [
         "warning: the URL contains a password: move the URL to a private file, and write `url:"
         " {file: FILE}`"
     ]

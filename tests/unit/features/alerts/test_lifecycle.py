@@ -28,14 +28,14 @@ class Looks:
         self.now = 1000.0
 
     def after(
-        self, seconds: float, *found: Key, unsure: Collection[Key] = ()
+        self, seconds: float, *holding: Key, unsure: Collection[Key] = ()
     ) -> list[tuple[float, str, set[Key]]]:
-        told = []
+        sent = []
         for _ in range(int(seconds / 5)):
             self.now += 5
             change = advance_alerts(
                 self.alerts,
-                dict.fromkeys(found, 1.0),
+                dict.fromkeys(holding, 1.0),
                 unsure,
                 lambda key: {"Down": 30.0, "Forgotten": 3600.0}[key[0]],
                 5.0,
@@ -43,12 +43,12 @@ class Looks:
             )
             self.alerts = {
                 **change.alerts,
-                **{each.key: replace(each, told=str(self.now)) for each in change.begun},
+                **{each.key: replace(each, group=str(self.now)) for each in change.begun},
             }
             for what, alerts in (("begun", change.begun), ("ended", change.ended)):
                 if alerts:
-                    told.append((self.now, what, {each.key for each in alerts}))
-        return told
+                    sent.append((self.now, what, {each.key for each in alerts}))
+        return sent
 
 
 def test_an_alert_fires_and_resolves() -> None:
@@ -121,8 +121,8 @@ def test_grouping_never_fires_an_alert_early() -> None:
 
 def test_the_wait_for_grouping_is_bounded() -> None:
     looks, keys = Looks(), [("Down", frozenset({("node", str(each))})) for each in range(9)]
-    told = [one for number in range(9) for one in looks.after(5, *keys[: number + 1])]
-    assert told == [(1045.0, "begun", set(keys[:3]))]
+    sent = [one for number in range(9) for one in looks.after(5, *keys[: number + 1])]
+    assert sent == [(1045.0, "begun", set(keys[:3]))]
 
 
 def test_an_hour_is_an_hour() -> None:
@@ -152,16 +152,16 @@ def test_a_crash_loses_little_of_a_pending_alerts_age() -> None:
     assert is_worth_keeping(looks.alerts, kept)
     assert not is_worth_keeping(looks.alerts, {})
     # The time for which a firing alert has been clear is also saved when it changes enough.
-    told = replace(kept[SLOW], told="1", away_seconds=30.0)
-    assert is_worth_keeping({SLOW: told}, {SLOW: replace(told, away_seconds=20.0)})
-    assert not is_worth_keeping({SLOW: told}, {SLOW: replace(told, away_seconds=25.0)})
-    assert is_worth_keeping({SLOW: replace(told, away_seconds=0.0)}, {SLOW: told})
+    sent_alert = replace(kept[SLOW], group="1", away_seconds=30.0)
+    assert is_worth_keeping({SLOW: sent_alert}, {SLOW: replace(sent_alert, away_seconds=20.0)})
+    assert not is_worth_keeping({SLOW: sent_alert}, {SLOW: replace(sent_alert, away_seconds=25.0)})
+    assert is_worth_keeping({SLOW: replace(sent_alert, away_seconds=0.0)}, {SLOW: sent_alert})
 
 
 def test_alerts_move_to_a_new_name_of_the_server() -> None:
     old, new = (("Rule", frozenset({("instance", name), ("node", "a")})) for name in ("old", "new"))
-    alerts = {old: Alert(old, 1.0, 5.0, told="1", sent_as="old")}
-    assert renamed(alerts, "new") == {new: Alert(new, 1.0, 5.0, told="1", sent_as="old")}
+    alerts = {old: Alert(old, 1.0, 5.0, group="1", sent_as="old")}
+    assert renamed(alerts, "new") == {new: Alert(new, 1.0, 5.0, group="1", sent_as="old")}
 
 
 @pytest.mark.parametrize(
@@ -170,5 +170,5 @@ def test_alerts_move_to_a_new_name_of_the_server() -> None:
 )
 def test_only_a_sent_alert_is_repeated(repeat_seconds, now, groups) -> None:
     pending = Alert(("Down", frozenset()), 1.0, 0.0)
-    sent = Alert(("Down", frozenset()), 1.0, 0.0, told="sent", sent_at=1000)
+    sent = Alert(("Down", frozenset()), 1.0, 0.0, group="sent", sent_at=1000)
     assert groups_to_repeat([pending, sent], repeat_seconds, now) == groups

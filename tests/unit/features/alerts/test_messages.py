@@ -17,9 +17,9 @@ from rrdns.model.targets import Override, Verdict
 
 def down(conditions: Conditions) -> Alert:
     """Return the alert about the node that is down in the sample cluster."""
-    found = conditions.evaluate(replace(cluster(), name="ns1"), []).values
-    (key,) = (key for key in found if ("address", "192.0.2.21") in key[1])
-    return Alert(key, found[key], UNIX_NOW - 60)
+    values = conditions.evaluate(replace(cluster(), name="ns1"), []).values
+    (key,) = (key for key in values if ("address", "192.0.2.21") in key[1])
+    return Alert(key, values[key], UNIX_NOW - 60)
 
 
 def test_a_message_has_the_format_of_alertmanager() -> None:
@@ -97,15 +97,15 @@ def test_a_second_difference_is_an_alert_of_its_own_and_the_advice_stands_once()
     conditions = Conditions()
     about = ("192.0.2.11", "192.0.2.12")
     server = PeerStatus(Endpoint("203.0.113.53", 53), PeerState.DIFFERS, 5.0, about=about)
-    found = [
+    values = [
         conditions.evaluate(
             replace(make_view(), features=(peers_web.status([server._replace(about=each)]),)), []
         ).values
         for each in (about[:1], about)
     ]
-    alerts = [Alert(key, 1.0, UNIX_NOW) for key in found[1] if key[0] == "RrdnsServersDiffer"]
+    alerts = [Alert(key, 1.0, UNIX_NOW) for key in values[1] if key[0] == "RrdnsServersDiffer"]
     assert len(alerts) == 2
-    assert len({alert.key for alert in alerts} - found[0].keys()) == 1
+    assert len({alert.key for alert in alerts} - values[0].keys()) == 1
     _, text = mail(conditions.message(make_view(), alerts, "1"))
     assert [text.count(f": {each}\n") for each in about] == [1, 1]
     assert text.count("other-servers.md") == 1
@@ -155,17 +155,17 @@ def test_a_node_that_was_down_before_a_start_is_up_after_its_first_check() -> No
     unsure = {}
     for health in (Verdict.UNKNOWN, Verdict.UP):
         states = dict.fromkeys(view.states, state(health))
-        found = Conditions().evaluate(with_states(view, states), [key])
-        assert key not in found.values
-        unsure[health] = found.unsure
+        evaluated = Conditions().evaluate(with_states(view, states), [key])
+        assert key not in evaluated.values
+        unsure[health] = evaluated.unsure
     assert unsure == {Verdict.UNKNOWN: {key}, Verdict.UP: set()}
 
 
 def test_an_alert_seen_since_startup_can_resolve() -> None:
     conditions = Conditions()
     view = cluster()
-    found = conditions.evaluate(replace(view, blind=True), []).values
-    (blind,) = (key for key in found if key[0] == "RrdnsBlind")
+    values = conditions.evaluate(replace(view, blind=True), []).values
+    (blind,) = (key for key in values if key[0] == "RrdnsBlind")
     assert conditions.evaluate(view, [blind]).unsure == set()
     assert Conditions().evaluate(view, [blind]).unsure == {blind}
 
@@ -176,13 +176,13 @@ def test_chat_text_has_no_mentions() -> None:
     message["alerts"][0]["annotations"]["reason"] = (
         "550 <!here> & @channel, a@b.example _@ops x@everyone" + 9000 * "x"
     )
-    told = chat(message)
-    assert told["text"].startswith("ns1: server2/primary (192.0.2.21) takes no mail")
-    assert "550 &lt;\u200b!here&gt; &amp; @\u200bchannel, a@b.example" in told["text"]
-    assert "550 <\u200b!here> & @\u200bchannel, a@b.example" in told["content"]
-    assert "_@\u200bops x@\u200beveryone" in told["content"]
-    assert len(told["content"]) <= 2000
-    assert len(told["text"]) <= 4000
+    chat_text = chat(message)
+    assert chat_text["text"].startswith("ns1: server2/primary (192.0.2.21) takes no mail")
+    assert "550 &lt;\u200b!here&gt; &amp; @\u200bchannel, a@b.example" in chat_text["text"]
+    assert "550 <\u200b!here> & @\u200bchannel, a@b.example" in chat_text["content"]
+    assert "_@\u200bops x@\u200beveryone" in chat_text["content"]
+    assert len(chat_text["content"]) <= 2000
+    assert len(chat_text["text"]) <= 4000
 
 
 def dead(*nodes):

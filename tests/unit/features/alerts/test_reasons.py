@@ -84,11 +84,11 @@ def test_the_reason_of_an_alert(name: str, labels: dict[str, str], why: str) -> 
 def test_a_check_that_passed_explains_only_an_end() -> None:
     nodes = [{**STATUS["nodes"][0], "last": {**LAST, "result": "ok", "code": 250}}]
     labels = {"node": "a", "role": "primary", "address": "192.0.2.1"}
-    found = [
+    reasons = [
         Reasons({**STATUS, "nodes": nodes}, over=over).of("RrdnsNodeDown", labels)
         for over in (False, True)
     ]
-    assert found == ["", "ok: 250"]
+    assert reasons == ["", "ok: 250"]
 
 
 def test_a_pending_node_names_its_check() -> None:

@@ -34,7 +34,7 @@ UP, DOWN = Verdict.UP, Verdict.DOWN
 COMMAND = AlertSettings(command=("tell",))
 
 
-class Told:
+class Inbox:
     """A fake notification channel that records messages, or fails if `trouble` is set."""
 
     def __init__(self) -> None:
@@ -66,8 +66,8 @@ class Publisher:
 
 
 @pytest.fixture
-def told(monkeypatch: pytest.MonkeyPatch) -> Told:
-    found = Told()
+def inbox(monkeypatch: pytest.MonkeyPatch) -> Inbox:
+    inbox = Inbox()
     monkeypatch.setattr(service, "EVALUATION_SECONDS", 0.01)
     monkeypatch.setattr(alert_queue, "FIRST_PAUSE_SECONDS", 0.01)
     monkeypatch.setattr(service, "_LAST_SECONDS", 0.05)
@@ -77,9 +77,9 @@ def told(monkeypatch: pytest.MonkeyPatch) -> Told:
         Conditions, "after_seconds", lambda _, name: 0.03 if "Node" in name else 9e9
     )
     monkeypatch.setattr(
-        alerthooks, "hooks", lambda settings: [("command", found)] if settings.command else []
+        alerthooks, "hooks", lambda settings: [("command", inbox)] if settings.command else []
     )
-    return found
+    return inbox
 
 
 class Stage:
@@ -108,19 +108,19 @@ class Stage:
 NODE = ["RrdnsNodeDown"]
 
 
-async def test_an_alert_is_sent_when_it_fires_and_when_it_resolves(told: Told) -> None:
+async def test_an_alert_is_sent_when_it_fires_and_when_it_resolves(inbox: Inbox) -> None:
     async with Stage(None) as stage:
         stage.view = cluster()
-        await until(lambda: told.said == [("firing", NODE)])
+        await until(lambda: inbox.said == [("firing", NODE)])
         assert stage.part.state is not None
         assert {each.key[0] for each in stage.part.state.alerts} == set(NODE)
         stage.view = make_view()
-        await until(lambda: told.said == [("firing", NODE), ("resolved", NODE)])
+        await until(lambda: inbox.said == [("firing", NODE), ("resolved", NODE)])
 
 
 @pytest.mark.parametrize("restarts", [True, False])
 async def test_a_new_name_neither_repeats_nor_resolves_an_alert(
-    told: Told, tmp_path: Path, *, restarts: bool
+    inbox: Inbox, tmp_path: Path, *, restarts: bool
 ) -> None:
     def instances() -> set[str]:
         assert stage.part.state is not None
@@ -129,22 +129,22 @@ async def test_a_new_name_neither_repeats_nor_resolves_an_alert(
     async with AsyncExitStack() as stack:
         stage = await stack.enter_async_context(Stage(tmp_path))
         stage.view = replace(cluster(), name="old")
-        await until(lambda: told.said == [("firing", NODE)])
+        await until(lambda: inbox.said == [("firing", NODE)])
         if restarts:
             await stack.aclose()
             stage = await stack.enter_async_context(Stage(tmp_path))
         stage.view = replace(cluster(), name="new")
         await until(lambda: instances() == {"new"})
-        assert told.said == [("firing", NODE)]
+        assert inbox.said == [("firing", NODE)]
         stage.view = replace(make_view(), name="new")
-        await until(lambda: told.said == [("firing", NODE), ("resolved", NODE)])
-    firing, resolved = told.messages
+        await until(lambda: inbox.said == [("firing", NODE), ("resolved", NODE)])
+    firing, resolved = inbox.messages
     assert resolved["commonLabels"]["instance"] == "new"
     assert resolved["groupKey"] == firing["groupKey"]
     assert resolved["alerts"][0]["fingerprint"] == firing["alerts"][0]["fingerprint"]
 
 
-async def test_a_group_is_firing_until_its_last_alert_ends(told: Told) -> None:
+async def test_a_group_is_firing_until_its_last_alert_ends(inbox: Inbox) -> None:
     members = [member_of(f"server{n}", "primary", f"192.0.2.{n}") for n in (1, 2, 3, 4)]
 
     def view(*verdicts: Verdict) -> View:
@@ -154,11 +154,11 @@ async def test_a_group_is_firing_until_its_last_alert_ends(told: Told) -> None:
     async with Stage(None) as stage:
         for count, verdicts in enumerate([(DOWN, DOWN, UP), (UP, DOWN, UP), (UP, UP, UP)], 1):
             stage.view = view(*verdicts, UP)
-            await until(lambda count=count: len(told.messages) == count)
-    assert len({message["groupKey"] for message in told.messages}) == 1
+            await until(lambda count=count: len(inbox.messages) == count)
+    assert len({message["groupKey"] for message in inbox.messages}) == 1
     assert [
         (message["status"], {each["labels"]["node"]: each["status"] for each in message["alerts"]})
-        for message in told.messages
+        for message in inbox.messages
     ] == [
         ("firing", {"server1": "firing", "server2": "firing"}),
         ("firing", {"server1": "resolved", "server2": "firing"}),
@@ -166,28 +166,28 @@ async def test_a_group_is_firing_until_its_last_alert_ends(told: Told) -> None:
     ]
 
 
-async def test_an_alert_that_still_fires_is_repeated_daily(told: Told, tmp_path: Path) -> None:
+async def test_an_alert_that_still_fires_is_repeated_daily(inbox: Inbox, tmp_path: Path) -> None:
     start = cluster().unix_now
     for count, hours in enumerate((0, 24, 48), 1):
         async with Stage(tmp_path) as stage:
             stage.view = replace(cluster(), unix_now=start + 3600 * hours)
-            await until(lambda count=count: len(told.messages) == count)
+            await until(lambda count=count: len(inbox.messages) == count)
             stage.view = replace(cluster(), unix_now=start + 3600 * (hours + 23))
             await stage.part._evaluate(Conditions(), 0.0)
-    assert told.said == [("firing", NODE)] * 3
-    assert len({message["groupKey"] for message in told.messages}) == 1
-    assert [": reminder: " in web.mail(each)[0] for each in told.messages] == [False, True, True]
+    assert inbox.said == [("firing", NODE)] * 3
+    assert len({message["groupKey"] for message in inbox.messages}) == 1
+    assert [": reminder: " in web.mail(each)[0] for each in inbox.messages] == [False, True, True]
 
 
-async def test_only_the_sender_of_a_cluster_repeats_an_alert(told: Told) -> None:
+async def test_only_the_sender_of_a_cluster_repeats_an_alert(inbox: Inbox) -> None:
     async with Stage(None) as stage:
         stage.view, stage.cluster = cluster(), member("ns1", "ns1", "ns2")
-        await until(lambda: told.messages)
+        await until(lambda: inbox.messages)
         later = stage.view.unix_now + 86_400
         stage.view = replace(cluster(), unix_now=later)
         stage.cluster = member("ns1", "ns2", "ns1")
         await until(lambda: {each.sent_at for each in stage.part.state.alerts} == {later})
-        assert (len(told.messages), stage.part.state.hooks[0].waiting) == (1, 0)
+        assert (len(inbox.messages), stage.part.state.hooks[0].waiting) == (1, 0)
 
 
 async def test_without_a_channel_nothing_runs() -> None:
@@ -196,25 +196,25 @@ async def test_without_a_channel_nothing_runs() -> None:
         assert not [task for task in asyncio.all_tasks() if task.get_name().startswith("alerts")]
 
 
-async def test_a_restart_sends_nothing_twice(told: Told, tmp_path: Path) -> None:
+async def test_a_restart_sends_nothing_twice(inbox: Inbox, tmp_path: Path) -> None:
     for _ in range(3):
         async with Stage(tmp_path) as stage:
             stage.view = cluster()
-            await until(lambda: told.said == [("firing", NODE)])
+            await until(lambda: inbox.said == [("firing", NODE)])
             await asyncio.sleep(0.1)
     async with Stage(tmp_path):
-        await until(lambda: told.said == [("firing", NODE), ("resolved", NODE)])
+        await until(lambda: inbox.said == [("firing", NODE), ("resolved", NODE)])
 
 
 async def test_a_server_that_is_killed_goes_on_to_count(
-    told: Told, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    inbox: Inbox, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(Conditions, "after_seconds", lambda *_: 9e9)
     file = tmp_path / "alerts.json"
 
     def age() -> float:
-        found = json.loads(file.read_text())["alerts"] if file.exists() else []
-        return float(found[0]["held_seconds"]) if found else 0.0
+        saved_alerts = json.loads(file.read_text())["alerts"] if file.exists() else []
+        return float(saved_alerts[0]["held_seconds"]) if saved_alerts else 0.0
 
     async with Stage(tmp_path) as stage:
         stage.view = cluster()
@@ -225,11 +225,11 @@ async def test_a_server_that_is_killed_goes_on_to_count(
     async with Stage(tmp_path) as stage:
         stage.view = cluster()
         await until(lambda: age() > before)
-    assert told.said == []
+    assert inbox.said == []
 
 
 async def test_a_server_skips_one_evaluation_after_a_stall(
-    told: Told, monkeypatch: pytest.MonkeyPatch
+    inbox: Inbox, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     looks: list[float] = []
 
@@ -248,20 +248,20 @@ async def test_a_server_skips_one_evaluation_after_a_stall(
 
 
 async def test_a_disk_that_hangs_delays_nothing(
-    told: Told, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    inbox: Inbox, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     hangs = threading.Event()
     monkeypatch.setattr(AlertFile, "save", lambda *_: hangs.wait())
     async with Stage(tmp_path) as stage:
         stage.view = cluster()
-        await until(lambda: told.said == [("firing", NODE)])
+        await until(lambda: inbox.said == [("firing", NODE)])
         stage.view = make_view()
-        await until(lambda: told.said == [("firing", NODE), ("resolved", NODE)])
+        await until(lambda: inbox.said == [("firing", NODE), ("resolved", NODE)])
         hangs.set()
 
 
-async def test_a_message_that_some_have_is_not_sent_again(told: Told, tmp_path: Path) -> None:
-    told.trouble, told.kind = "typo: unknown user", PartialDeliveryError
+async def test_a_message_that_some_have_is_not_sent_again(inbox: Inbox, tmp_path: Path) -> None:
+    inbox.trouble, inbox.kind = "typo: unknown user", PartialDeliveryError
     async with Stage(tmp_path) as stage:
         stage.view = cluster()
         await until(lambda: stage.part.state is not None and stage.part.state.hooks[0].trouble)
@@ -270,9 +270,9 @@ async def test_a_message_that_some_have_is_not_sent_again(told: Told, tmp_path: 
 
 
 async def test_a_hook_that_fails_is_tried_again_also_after_a_restart(
-    told: Told, tmp_path: Path, caplog: pytest.LogCaptureFixture
+    inbox: Inbox, tmp_path: Path, caplog: pytest.LogCaptureFixture
 ) -> None:
-    told.trouble = "no money"
+    inbox.trouble = "no money"
     async with Stage(tmp_path) as stage:
         stage.view = cluster()
         await until(lambda: stage.part.state is not None and stage.part.state.hooks[0].trouble)
@@ -282,27 +282,27 @@ async def test_a_hook_that_fails_is_tried_again_also_after_a_restart(
         await asyncio.sleep(0.1)
     assert caplog.text.count("event=alert_not_told") == 1
     assert len(json.loads((tmp_path / "alerts.json").read_text())["waiting"]["command"]) == 1
-    told.trouble = ""
+    inbox.trouble = ""
     async with Stage(tmp_path) as stage:
         stage.view = cluster()
-        await until(lambda: told.said == [("firing", NODE)])
+        await until(lambda: inbox.said == [("firing", NODE)])
         assert stage.part.state is not None
         assert stage.part.state.hooks[0].trouble is None
 
 
-async def test_a_test_message_says_that_nothing_is_wrong(told: Told) -> None:
+async def test_a_test_message_says_that_nothing_is_wrong(inbox: Inbox) -> None:
     assert await Stage(None, AlertSettings()).part.test() == {}
     # The test notification also works before the component has started.
     assert await Stage(None).part.test() == {"command": None}
     async with Stage(None) as stage:
-        told.trouble = "no money"
+        inbox.trouble = "no money"
         assert await stage.part.test() == {"command": "no money"}
-    (message,) = told.messages
+    (message,) = inbox.messages
     assert message["alerts"][0]["annotations"]["description"].startswith("No action is needed")
 
 
-async def test_a_hook_that_hangs_delays_no_stop(told: Told) -> None:
-    told.hangs = True
+async def test_a_hook_that_hangs_delays_no_stop(inbox: Inbox) -> None:
+    inbox.hangs = True
     async with Stage(None) as stage:
         stage.view = cluster()
         await until(lambda: stage.part.state is not None and stage.part.state.hooks[0].waiting)
@@ -310,32 +310,32 @@ async def test_a_hook_that_hangs_delays_no_stop(told: Told) -> None:
             await stage.stack.aclose()
 
 
-async def test_a_reload_changes_the_channels(told: Told) -> None:
+async def test_a_reload_changes_the_channels(inbox: Inbox) -> None:
     async with Stage(None, AlertSettings()) as stage:
         stage.view = cluster()
         stage.part.adopt(stage.config)
         stage.part.adopt(replace(stage.config, alerts=COMMAND))
-        await until(lambda: told.said == [("firing", NODE)])
+        await until(lambda: inbox.said == [("firing", NODE)])
         # Adding a channel does not repeat alerts that were already sent.
         stage.part.adopt(replace(stage.config, alerts=replace(COMMAND, mail=("root",))))
         await asyncio.sleep(0.1)
-        assert told.said == [("firing", NODE)]
+        assert inbox.said == [("firing", NODE)]
         stage.part.adopt(stage.config)
         assert stage.part.state is None
 
 
 async def test_a_bug_ends_nothing(
-    told: Told, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
+    inbox: Inbox, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
     async with Stage(None) as stage:
         with monkeypatch.context() as broken:
             broken.setattr(Conditions, "evaluate", None)
             await until(lambda: "event=alerts_failed" in caplog.text)
         with monkeypatch.context() as broken:
-            broken.setattr(Told, "send", None)
+            broken.setattr(Inbox, "send", None)
             stage.view = cluster()
             await until(lambda: "event=alert_failed" in caplog.text)
-        await until(lambda: told.said == [("firing", NODE)])
+        await until(lambda: inbox.said == [("firing", NODE)])
 
 
 def member(name: str, *alert_senders: str, alone: bool = False) -> Cluster:
@@ -356,7 +356,7 @@ def member(name: str, *alert_senders: str, alone: bool = False) -> Cluster:
 
 
 @pytest.mark.slow
-async def test_in_a_cluster_one_server_sends(told: Told, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_in_a_cluster_one_server_sends(inbox: Inbox, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(alertsharing, "_OTHER_SECONDS", 0.1)
     async with Stage(None) as stage:
         stage.view, stage.cluster = cluster(), member("ns1", "ns2", "ns1")
@@ -365,17 +365,17 @@ async def test_in_a_cluster_one_server_sends(told: Told, monkeypatch: pytest.Mon
         # again.
         stage.view, stage.cluster = cluster(), member("ns1", "ns1")
         await asyncio.sleep(0.2)
-        assert told.said == []
+        assert inbox.said == []
         stage.view, stage.cluster = make_view(), member("ns1", "ns1")
-        await until(lambda: told.said == [("resolved", NODE)])
+        await until(lambda: inbox.said == [("resolved", NODE)])
 
 
-async def test_an_alert_that_a_peer_sent_is_not_sent_again(told: Told) -> None:
+async def test_an_alert_that_a_peer_sent_is_not_sent_again(inbox: Inbox) -> None:
     names: list[frozenset[str]] = []
     async with Stage(None) as stage:
         stage.part._share_sent = names.append
         stage.view, stage.cluster = cluster(), member("ns1", "ns1", "ns2")
-        await until(lambda: told.said == [("firing", NODE)] and names[-1])
+        await until(lambda: inbox.said == [("firing", NODE)] and names[-1])
     async with Stage(None) as stage:
         # ns2 has just started, and ns1, which sent the alert, leaves a moment later.
         stage.view = replace(cluster(), name="other")
@@ -383,11 +383,11 @@ async def test_an_alert_that_a_peer_sent_is_not_sent_again(told: Told) -> None:
         await until(lambda: stage.part.state is not None and stage.part.state.alerts)
         stage.cluster = member("ns2", "ns2")
         await asyncio.sleep(0.2)
-    assert told.said == [("firing", NODE)]
+    assert inbox.said == [("firing", NODE)]
 
 
 @pytest.mark.parametrize("seen", [member("ns1", "ns1", "ns2"), member("ns2", "ns1", alone=True)])
-async def test_a_server_sends_if_no_other_does(told: Told, seen: Cluster) -> None:
+async def test_a_server_sends_if_no_other_does(inbox: Inbox, seen: Cluster) -> None:
     async with Stage(None) as stage:
         stage.view, stage.cluster = cluster(), seen
-        await until(lambda: told.said == [("firing", NODE)])
+        await until(lambda: inbox.said == [("firing", NODE)])

@@ -42,12 +42,12 @@ def sharing(name: str, votes: dict[str, list[str]], **more: object) -> Sharing:
 
 def test_a_member_that_checks_an_address_sends_its_alerts() -> None:
     votes = {"ns1": ["a"], "ns2": ["a", "new"], "ns3": ["a", "new"], "ns9": ["another"]}
-    told = {
+    ours = {
         name: [key for key in (HOST, *map(down, ("a", "new", "none"))) if one.is_ours(key)]
         for name in votes
         for one in [sharing(name, votes)]
     }
-    assert told == {
+    assert ours == {
         "ns1": [HOST, down("a"), down("none")],
         "ns2": [down("new")],
         "ns3": [],
@@ -68,15 +68,17 @@ def test_a_member_sends_once_it_is_cut_off_for_a_lease_period() -> None:
 def test_an_alert_that_a_peer_sent_is_marked_as_sent() -> None:
     votes = {"ns1": ["a"], "ns2": ["a"]}
     alerts = {key: Alert(key, 1.0, UNIX_NOW) for key in (HOST, down("a"))}
-    told = {key: replace(each, told="1") for key, each in alerts.items()}
-    names = sent_by_this_server({**alerts, HOST: told[HOST]}, is_shared)
+    sent_alerts = {key: replace(each, group="1") for key, each in alerts.items()}
+    names = sent_by_this_server({**alerts, HOST: sent_alerts[HOST]}, is_shared)
     assert len(names) == 1
-    assert sent_by_this_server({HOST: replace(told[HOST], told="")}, is_shared) == frozenset()
-    for name, has_returned, known in (
+    assert (
+        sent_by_this_server({HOST: replace(sent_alerts[HOST], group="")}, is_shared) == frozenset()
+    )
+    for name, has_returned, counts_as_sent in (
         ("ns2", False, True),
         ("ns1", False, False),
         ("ns1", True, True),
     ):
         one = sharing(name, votes, sent_alerts=names)
         learned = one.with_those_of_others(alerts, has_returned=has_returned)
-        assert [each.told is not None for each in learned.values()] == [known, False]
+        assert [each.group is not None for each in learned.values()] == [counts_as_sent, False]

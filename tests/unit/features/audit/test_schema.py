@@ -14,8 +14,8 @@ def read(keys: str) -> AuditSettings:
 
 
 def test_without_a_resolver_the_server_sends_no_queries() -> None:
-    found = audit_settings(AuditModel(), "/etc/rrdns")
-    assert found == AuditSettings(exceptions_file="/etc/rrdns/audit-exceptions.txt")
+    settings = audit_settings(AuditModel(), "/etc/rrdns")
+    assert settings == AuditSettings(exceptions_file="/etc/rrdns/audit-exceptions.txt")
 
 
 def test_paths_are_relative_to_the_configuration() -> None:

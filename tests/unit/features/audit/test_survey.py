@@ -21,16 +21,16 @@ EXPECTED = Expected((Exchange(10, MX1),), frozenset({MX1}))
 async def _codes(
     resolver: FakeResolver, *names: str, rate: float = 10_000, again: float = 0.0
 ) -> dict[str, set[str]]:
-    found: dict[str, set[str]] = {}
+    codes: dict[str, set[str]] = {}
 
     def note(domain: Name, findings: tuple[Finding, ...]) -> None:
-        found[to_text(domain)] = {str(finding.code) for finding in findings}
+        codes[to_text(domain)] = {str(finding.code) for finding in findings}
 
     subjects = [Subject(from_text(name), EXPECTED) for name in names]
     terms = SurveySettings(resolver.endpoint, rate, None, again)
     asked = await survey(subjects, terms, note)
     assert asked == sum(resolver.asked.values())
-    return found
+    return codes
 
 
 async def test_a_problem_found_twice_is_reported() -> None:

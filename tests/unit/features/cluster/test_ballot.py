@@ -11,7 +11,7 @@ from rrdns.model.targets import Check, TargetKey, Verdict
 
 ONE, TWO = (TargetKey(f"192.0.2.{number}", 25, Check.EHLO) for number in (1, 2))
 FIRST, SECOND = (f"/r/1/votes/ns1/192.0.2.{number},25,ehlo" for number in (1, 2))
-SEEN, TOLD = "/r/1/seen/ns1", "/r/1/told/ns1"
+SEEN, SENT_ALERTS = "/r/1/seen/ns1", "/r/1/told/ns1"
 DAMPED = "/r/1/damped/ns1"
 
 
@@ -24,7 +24,13 @@ async def test_changes_are_written_until_etcd_has_them() -> None:
         return etcd.write.await_args and etcd.write.await_args.args[0]
 
     ballot.votes = {ONE: Verdict.UP, TWO: Verdict.DOWN}
-    assert await written() == {FIRST: b"up", SECOND: b"down", SEEN: b"0", TOLD: b"", DAMPED: b""}
+    assert await written() == {
+        FIRST: b"up",
+        SECOND: b"down",
+        SEEN: b"0",
+        SENT_ALERTS: b"",
+        DAMPED: b"",
+    }
     assert await written() is None
     ballot.votes, ballot.seen = {ONE: Verdict.DOWN}, 12
     ballot.wakes.add(ONE)
@@ -34,13 +40,19 @@ async def test_changes_are_written_until_etcd_has_them() -> None:
         await written()
     etcd.write.side_effect = None
     assert await written() == {**changed, SEEN: b"12"}
-    ballot.told = frozenset({"b", "a"})
-    assert await written() == {TOLD: b"a b"}
+    ballot.sent_alerts = frozenset({"b", "a"})
+    assert await written() == {SENT_ALERTS: b"a b"}
     ballot.damped = frozenset({ONE})
     damped = {DAMPED: b"192.0.2.1,25,ehlo"}
     assert await written() == damped
     ballot.resend_all([TWO])
-    assert await written() == {FIRST: b"down", SECOND: None, SEEN: b"12", TOLD: b"a b", **damped}
+    assert await written() == {
+        FIRST: b"down",
+        SECOND: None,
+        SEEN: b"12",
+        SENT_ALERTS: b"a b",
+        **damped,
+    }
 
 
 async def test_keys_lost_during_a_write_are_written_again() -> None:
@@ -50,4 +62,4 @@ async def test_keys_lost_during_a_write_are_written_again() -> None:
     await ballot.write(etcd, 7)
     await ballot.write(etcd, 7)
     first, second = (call.args[0] for call in etcd.write.await_args_list)
-    assert first == second == {FIRST: b"up", SEEN: b"0", TOLD: b"", DAMPED: b""}
+    assert first == second == {FIRST: b"up", SEEN: b"0", SENT_ALERTS: b"", DAMPED: b""}

@@ -26,10 +26,10 @@ def test_defaults() -> None:
 
 def test_paths_are_relative_to_the_configuration() -> None:
     files = "ca: ca.pem, certificate: c.pem, key: /k.pem, username: u, password_file: p"
-    found, told = read(f"endpoints: 'https://a.test:2379', {files}")
-    assert told == []
-    assert found is not None
-    assert found.etcd == EtcdSettings(
+    settings, messages = read(f"endpoints: 'https://a.test:2379', {files}")
+    assert messages == []
+    assert settings is not None
+    assert settings.etcd == EtcdSettings(
         ("https://a.test:2379",),
         ca="/etc/rrdns/ca.pem",
         certificate="/etc/rrdns/c.pem",

@@ -61,10 +61,10 @@ def _settings(etcd: EtcdServer, prefix: str) -> ClusterSettings:
 @asynccontextmanager
 async def member(settings: ClusterSettings, name: str) -> AsyncIterator[tuple[Membership, Heard]]:
     heard = Heard()
-    made = Membership(settings, name, "0.2.0", heard)
-    running = asyncio.create_task(made.run())
+    membership = Membership(settings, name, "0.2.0", heard)
+    running = asyncio.create_task(membership.run())
     try:
-        yield made, heard
+        yield membership, heard
     finally:
         running.cancel()
         with suppress(asyncio.CancelledError):
@@ -91,7 +91,7 @@ async def test_votes_wakes_and_overrides_reach_the_others(etcd: EtcdServer) -> N
         assert await two.share({PLACE: lifted}, 30.0) is None
         # The override from ns2 wins because it was written later, although the clock of ns2 is ten
         # minutes slow.
-        await until(lambda: one.overrides.known[PLACE] == lifted, "the later order counts")
+        await until(lambda: one.overrides.applied[PLACE] == lifted, "the later order counts")
         assert await two.late(30.0) == []
         one.overrides.revisions[PLACE] += 1
         assert await one.late(0.0) == ["ns2"]

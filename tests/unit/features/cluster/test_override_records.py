@@ -44,9 +44,9 @@ def test_a_record_of_nothing_means_no_override() -> None:
 
 
 def test_times_are_refreshed_for_members_that_join_later() -> None:
-    found = refreshed(DOWN, NOW - 60, 40.0, NOW)
-    assert (found.age_seconds, found.left_seconds) == (60.0, 40.0)
-    assert found.is_same(DOWN)
+    record = refreshed(DOWN, NOW - 60, 40.0, NOW)
+    assert (record.age_seconds, record.left_seconds) == (60.0, 40.0)
+    assert record.is_same(DOWN)
     assert refreshed(DOWN, NOW + 9, None, NOW).age_seconds == 0.0
     assert refreshed(DOWN, NOW, None, NOW).left_seconds is None
 
@@ -55,7 +55,7 @@ def test_times_are_refreshed_for_members_that_join_later() -> None:
 
 
 @pytest.mark.parametrize(
-    ("known", "synced", "stored", "follow", "write"),
+    ("applied", "synced", "stored", "follow", "write"),
     [
         # The local override and the one in etcd are the same: nothing to do.
         (DOWN, DOWN, DOWN, None, None),
@@ -74,7 +74,7 @@ def test_times_are_refreshed_for_members_that_join_later() -> None:
     ],
 )
 def test_the_last_override_counts(
-    known: Record | None,
+    applied: Record | None,
     synced: Record | None,
     stored: Record | None,
     follow: Record | None,
@@ -83,28 +83,28 @@ def test_the_last_override_counts(
     def at(each: Record | None) -> dict[tuple[str, str | None], Record]:
         return {} if each is None else {HERE: each}
 
-    found = settle(at(known), at(synced), at(stored))
-    assert (found.follow, found.write) == (at(follow), at(write))
+    reconciled = settle(at(applied), at(synced), at(stored))
+    assert (reconciled.follow, reconciled.write) == (at(follow), at(write))
 
 
 def test_after_a_restart_changes_without_a_record_get_one() -> None:
     held = Override(Verdict.DOWN, NOW - 100)
-    found = implied({HERE: DOWN, ("x", None): LIFTED}, {THERE: held}, "ns1", NOW)
+    records = implied({HERE: DOWN, ("x", None): LIFTED}, {THERE: held}, "ns1", NOW)
     # An override that expired while the server was down is lifted with its original timestamp, so
     # that any override set since then wins.
-    assert found[HERE] == Record(None, DOWN.stamp, "ns1")
-    assert found[THERE] == Record(Verdict.DOWN, NOW - 100, "ns1", "", 100.0, None)
-    assert found["x", None] == LIFTED
+    assert records[HERE] == Record(None, DOWN.stamp, "ns1")
+    assert records[THERE] == Record(Verdict.DOWN, NOW - 100, "ns1", "", 100.0, None)
+    assert records["x", None] == LIFTED
     assert implied({THERE: DOWN}, {THERE: held}, "ns1", NOW) == {THERE: DOWN}
     for kept in (LIFTED, LATER):
         assert implied({THERE: kept}, {THERE: held}, "ns1", NOW)[THERE].state is Verdict.DOWN
 
 
 def test_after_a_restart_the_store_knows_whether_an_endless_override_was_lifted() -> None:
-    known = implied({HERE: LATER}, {}, "ns1", NOW + 100)
-    assert known == {}
-    assert settle(known, {HERE: LATER}, {HERE: LATER}).follow == {HERE: LATER}
-    assert settle(known, {HERE: LATER}, {HERE: LIFTED}).follow == {HERE: LIFTED}
+    applied = implied({HERE: LATER}, {}, "ns1", NOW + 100)
+    assert applied == {}
+    assert settle(applied, {HERE: LATER}, {HERE: LATER}).follow == {HERE: LATER}
+    assert settle(applied, {HERE: LATER}, {HERE: LIFTED}).follow == {HERE: LIFTED}
 
 
 # --- encoding and parsing records ---------------------------------------------------------------

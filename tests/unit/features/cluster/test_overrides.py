@@ -17,7 +17,7 @@ def item(record: Record, revision: int = 1) -> Item:
 def test_an_override_is_written_until_etcd_has_it() -> None:
     assert ONE is not None
     orders = SharedOverrides()
-    orders.known[ONE] = DOWN
+    orders.applied[ONE] = DOWN
     assert not orders.are_shared({ONE: DOWN})
     writes = orders.unshared()
     assert next(writes) == (ONE, DOWN, 0)
@@ -35,18 +35,18 @@ def test_a_new_override_of_another_server_is_followed_once() -> None:
     assert orders.follow("server1", item(DOWN)) == (ONE, DOWN)
     assert orders.follow("server1", item(DOWN, 2)) is None
     assert orders.follow("server1", None) is None
-    assert (orders.known, orders.synced) == ({ONE: DOWN}, {})
+    assert (orders.applied, orders.synced) == ({ONE: DOWN}, {})
 
 
 def test_a_late_event_does_not_restore_a_lifted_override() -> None:
     assert ONE is not None
     orders = SharedOverrides()
-    orders.known[ONE] = DOWN
+    orders.applied[ONE] = DOWN
     writes = orders.unshared()
     assert next(writes) == (ONE, DOWN, 0)
     # The override is lifted while it is being written, and the watch event for that write arrives
     # afterwards.
-    orders.known[ONE] = UP
+    orders.applied[ONE] = UP
     assert orders.follow("server1", item(DOWN, 7)) is None
     orders.note(ONE, item(DOWN, 7))
     assert list(writes) == []
@@ -61,7 +61,7 @@ def test_a_late_event_does_not_restore_a_lifted_override() -> None:
 def test_an_override_that_comes_meanwhile_is_not_overwritten() -> None:
     assert ONE is not None
     orders = SharedOverrides()
-    orders.known[ONE] = DOWN
+    orders.applied[ONE] = DOWN
     writes = orders.unshared()
     assert next(writes) == (ONE, DOWN, 0)
     assert orders.follow("server1", item(UP, 7)) == (ONE, UP)
@@ -77,21 +77,21 @@ def test_an_override_is_rewritten_with_current_times() -> None:
     orders.refresh({ONE: later})
     assert next(orders.unshared()) == (ONE, later, 3)
     orders.refresh({ONE: UP})
-    assert orders.known == {ONE: later}
+    assert orders.applied == {ONE: later}
 
 
 def test_after_a_gap_the_later_override_counts() -> None:
     assert ONE is not None
     orders = SharedOverrides()
-    orders.known[ONE] = DOWN
+    orders.applied[ONE] = DOWN
     assert orders.catch_up({"server1": item(UP, 9)}) == {ONE: UP}
-    assert orders.known == {ONE: UP}
+    assert orders.applied == {ONE: UP}
 
 
 def test_an_etcd_from_a_backup_brings_no_override_back() -> None:
     assert ONE is not None
     orders = SharedOverrides()
-    orders.known[ONE] = orders.synced[ONE] = UP
+    orders.applied[ONE] = orders.synced[ONE] = UP
     # The saved revision is higher than etcd's, as it is after etcd was restored from a backup.
     orders.revisions[ONE] = 9
     assert orders.catch_up({"server1": item(DOWN, 2)}) == {}

@@ -75,7 +75,7 @@ class Server:
         return (
             self.heard == len(self.store.news)
             and self.request is None
-            and self.overrides.are_shared(self.overrides.known)
+            and self.overrides.are_shared(self.overrides.applied)
         )
 
 
@@ -91,7 +91,7 @@ def test_all_servers_agree(seed: int, givers: int) -> None:
         state = chance.choice([None, Verdict.UP, Verdict.DOWN])
         last = Record(state, float(number), f"ns{giver}")
         overrides = servers[giver].overrides
-        overrides.known[PLACE] = last
+        overrides.applied[PLACE] = last
         for step in range(STEPS):
             # A single operator waits until the override is in etcd before setting the next. Several
             # operators do not wait for each other.
@@ -104,7 +104,7 @@ def test_all_servers_agree(seed: int, givers: int) -> None:
         if all(server.is_done for server in servers):
             break
         chance.choice(servers).step()
-    found = [server.overrides.known[PLACE] for server in servers]
-    assert all(record.is_same(decode(store.news[-1].value)) for record in found)
+    records = [server.overrides.applied[PLACE] for server in servers]
+    assert all(record.is_same(decode(store.news[-1].value)) for record in records)
     if givers == 1:
-        assert found[0].is_same(last)
+        assert records[0].is_same(last)

@@ -59,9 +59,9 @@ def test_how_far_a_member_follows_is_known() -> None:
 def test_the_alerts_that_a_member_sent_are_known() -> None:
     pool = Pool()
     pool.take("told", "ns1", Item(b"a b\xff", 13))
-    assert pool.told == {"ns1": {"a", "b\ufffd"}}
+    assert pool.sent_alerts == {"ns1": {"a", "b\ufffd"}}
     pool.take("told", "ns1", None)
-    assert pool.told == {"ns1": frozenset()}
+    assert pool.sent_alerts == {"ns1": frozenset()}
 
 
 def test_invalid_keys_and_values_are_ignored() -> None:

@@ -28,8 +28,8 @@ ONE, TWO = (TargetKey(f"192.0.2.{number}", 25, Check.EHLO) for number in (1, 2))
 def test_a_quorum_says_how_many_votes_take_an_address_out(
     quorum: Quorum, down_of_four: list[Verdict]
 ) -> None:
-    found = [decide([DOWN] * down + [UP] * (4 - down), quorum) for down in range(5)]
-    assert found == down_of_four
+    verdicts = [decide([DOWN] * down + [UP] * (4 - down), quorum) for down in range(5)]
+    assert verdicts == down_of_four
     assert decide([], quorum) is UNKNOWN
 
 
@@ -61,8 +61,8 @@ def test_the_quorum_decides_about_flap_damping(wanting, quorum, is_damped):
     key = TargetKey("192.0.2.1", 25, Check.EHLO)
     own = {key: Assessment(UP, was_busy=True, is_damped="a" in wanting)}
     votes = {name: {key: Verdict.UP} for name in "abc"}
-    found = pooled(own, votes, {name: {key} for name in wanting}, quorum)
-    assert found == {key: Assessment(UP, was_busy=True, is_damped=is_damped)}
+    decided = pooled(own, votes, {name: {key} for name in wanting}, quorum)
+    assert decided == {key: Assessment(UP, was_busy=True, is_damped=is_damped)}
 
 
 @pytest.mark.parametrize(

@@ -40,7 +40,7 @@ OK, REFUSED = ProbeResult(Reason.OK), ProbeResult(Reason.UNREACHABLE, "connect")
 class StandIn:
     """A fake cluster membership that records the calls made to it."""
 
-    made: "StandIn"
+    latest: "StandIn"
 
     def __init__(self, settings: ClusterSettings, name: str, *_: object) -> None:
         self.name, self.settings = name, settings
@@ -53,7 +53,7 @@ class StandIn:
         self.others: dict[str, Votes] = {}
         self.damped = {}
         self.woken: list[TargetKey] = []
-        StandIn.made = self
+        StandIn.latest = self
 
     @property
     def votes(self) -> Mapping[str, Votes]:
@@ -99,14 +99,14 @@ class Server:
 async def server(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> AsyncIterator[Server]:
     monkeypatch.setattr(membership, "Membership", StandIn)
     (tmp_path / "rrdns.yaml").write_text(CONFIGURATION)
-    made = Server(Publisher(load(tmp_path / "rrdns.yaml").config))
+    staged = Server(Publisher(load(tmp_path / "rrdns.yaml").config))
     async with AsyncExitStack() as stack:
-        await made.part.start(stack)
-        yield made
+        await staged.part.start(stack)
+        yield staged
 
 
 async def test_a_first_failure_wakes_the_others_once(server: Server) -> None:
-    others = StandIn.made
+    others = StandIn.latest
     for result in (OK, REFUSED, REFUSED, REFUSED, OK):
         server.see(server.one, result)
     assert others.woken == [server.one]
@@ -124,18 +124,18 @@ async def test_a_woken_member_does_not_wake_others(
     assert hurried == [server.one]
     for result in (REFUSED, REFUSED):
         server.see(server.one, result)
-    assert StandIn.made.woken == []
+    assert StandIn.latest.woken == []
 
 
 async def test_a_local_error_withdraws_a_vote(server: Server) -> None:
     server.see(server.one, OK)
     server.see(server.two, OK)
     server.see(server.one, ProbeResult(Reason.LOCAL, "connect"))
-    assert StandIn.made.own == {server.two: Verdict.UP}
+    assert StandIn.latest.own == {server.two: Verdict.UP}
 
 
 async def test_the_votes_of_all_decide_until_a_server_is_alone(server: Server) -> None:
-    others = StandIn.made
+    others = StandIn.latest
     for key in (server.one, server.two):
         server.see(key, OK)
     others.others = {"ns2": {server.one: Verdict.DOWN}, "ns3": {server.one: Verdict.DOWN}}
@@ -147,7 +147,7 @@ async def test_the_votes_of_all_decide_until_a_server_is_alone(server: Server) -
 
 
 async def test_a_node_that_returns_first_is_not_answered_alone(server: Server) -> None:
-    others = StandIn.made
+    others = StandIn.latest
     for key in (server.one, server.two):
         for _ in range(2):
             server.see(key, REFUSED)
@@ -164,7 +164,7 @@ async def test_a_different_quorum_is_logged_once(
     server: Server, caplog: pytest.LogCaptureFixture
 ) -> None:
     member = Member("1", 5.0, "0.2.0", "majority")
-    StandIn.made.members = {"ns1": member, "ns2": replace(member, quorum=2)}
+    StandIn.latest.members = {"ns1": member, "ns2": replace(member, quorum=2)}
     for _ in range(3):
         server.part.on_votes()
     assert caplog.text.count("event=cluster_quorums_differ own=majority others=ns2:2") == 1
@@ -174,8 +174,8 @@ async def test_an_override_names_departed_members_and_the_status_waits_for_resta
     server: Server,
 ) -> None:
     now = time.time()
-    StandIn.made.pool.left = {"ns2": now - 5, "ns3": now - 100, "ns1": now, "ns4": now - 90000}
-    StandIn.made.late = AsyncMock(return_value=["ns5"])
+    StandIn.latest.pool.left = {"ns2": now - 5, "ns3": now - 100, "ns1": now, "ns4": now - 90000}
+    StandIn.latest.late = AsyncMock(return_value=["ns5"])
     ns5, ns2, ns3 = await server.part.missing()
     assert ns5.startswith("ns5 has not applied the override yet")
     assert ns2.startswith("ns2 left the cluster at 20")

@@ -66,11 +66,11 @@ class Stage:
 @pytest.fixture
 async def stage(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> AsyncIterator[Stage]:
     monkeypatch.setattr(module, "Membership", Offline)
-    made = Stage(configure(CONFIGURATION + CLUSTER), tmp_path)
+    staged = Stage(configure(CONFIGURATION + CLUSTER), tmp_path)
     async with AsyncExitStack() as stack:
-        await made.cluster_member.start(stack)
-        made.publisher.begin()
-        yield made
+        await staged.cluster_member.start(stack)
+        staged.publisher.begin()
+        yield staged
 
 
 async def test_an_override_is_passed_on_and_followed_and_kept(stage: Stage, tmp_path: Path) -> None:
@@ -78,8 +78,8 @@ async def test_an_override_is_passed_on_and_followed_and_kept(stage: Stage, tmp_
         OverrideRequest("server1", Verdict.DOWN, None, "new disks")
     )
     assert done.not_shared == "etcd does not answer"
-    known, synced, _ = stage.file.load()
-    assert (known["server1", None].reason, synced) == ("new disks", {})
+    overrides, synced, _ = stage.file.load()
+    assert (overrides["server1", None].reason, synced) == ("new disks", {})
     (tmp_path / "orders.json").unlink()
     stage.cluster_member.on_override(("server1", None), Record(None, time.time() + 1, "ns2"))
     assert stage.operator_overrides.current == {}

@@ -40,8 +40,8 @@ def _view(**changes: Any) -> View:
 
 
 def test_the_status_has_votes_and_their_result() -> None:
-    found = status(_view())
-    assert found["cluster"] == {
+    document = status(_view())
+    assert document["cluster"] == {
         "name": "ns1",
         "connected": True,
         "alone": False,
@@ -53,7 +53,7 @@ def test_the_status_has_votes_and_their_result() -> None:
         ],
         "troubles": [],
     }
-    first, second, third = found["nodes"][:3]
+    first, second, third = document["nodes"][:3]
     assert first["votes"] == {"ns1": "down", "ns2": "up"}
     assert (first["state"], first["since"]) == ("up", UNIX_NOW - 5)
     # Without votes the node's state is unknown, although this server's own check sees it down.
@@ -62,9 +62,9 @@ def test_the_status_has_votes_and_their_result() -> None:
 
 
 def test_a_standalone_server_has_no_cluster_status() -> None:
-    found = status(cluster())
-    assert "cluster" not in found
-    assert "votes" not in found["nodes"][0]
+    document = status(cluster())
+    assert "cluster" not in document
+    assert "votes" not in document["nodes"][0]
     assert samples(cluster(), "rrdns_cluster_members") == {}
 
 

@@ -53,8 +53,8 @@ def test_the_state_of_a_node(view: View, wanted: str, unused: int | None) -> Non
         f'{labels},state="{each}"': each == wanted
         for each in ("match", "early", "mismatch", "none")
     }
-    found = {} if unused is None else {'host="mx1.example.com."': unused}
-    assert samples(view, "rrdns_tlsa_unused") == found
+    expected_samples = {} if unused is None else {'host="mx1.example.com."': unused}
+    assert samples(view, "rrdns_tlsa_unused") == expected_samples
 
 
 def test_unchecked_nodes_have_no_samples() -> None:

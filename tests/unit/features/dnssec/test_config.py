@@ -42,8 +42,8 @@ def test_a_zone_that_outlives_its_signatures_is_reported(
     transfers = "transfers: {secondaries: [{address: 192.0.2.1}]}\n"
     zone = f"    soa: {{expire: {expire}}}\n    hosts:"
     path.write_text(path.read_text().replace("    hosts:", zone) + transfers)
-    told = " ".join(map(str, load(path).problems))
-    assert ("zones.example.com.soa.expire: set this value no higher" in told) is warned
+    messages = " ".join(map(str, load(path).problems))
+    assert ("zones.example.com.soa.expire: set this value no higher" in messages) is warned
 
 
 def test_defaults_and_settings(tmp_path: Path) -> None:
@@ -77,8 +77,8 @@ def test_signatures_outlast_the_zone_on_secondaries(
 ) -> None:
     path = write(tmp_path, dnssec=dnssec)
     path.write_text(path.read_text() + f"transfers: {{{transfers}}}\n")
-    found = [each.path for each in load(path).problems if "signatures" in each.message]
-    assert found == places
+    key_paths = [each.path for each in load(path).problems if "signatures" in each.message]
+    assert key_paths == places
 
 
 def test_a_signed_zone_stays_signed(tmp_path: Path) -> None:
@@ -109,11 +109,11 @@ def test_a_host_has_tlsa_records_of_texts_and_certificates(tmp_path: Path) -> No
     path = write(tmp_path)
     path.write_text(path.read_text().replace("mx1: {", f"mx1: {{ttl: 30s, {records}, "))
     loaded = load(path)
-    found = loaded.config.zones[from_text("example.com.")].contents.rrsets[
+    rrsets = loaded.config.zones[from_text("example.com.")].contents.rrsets[
         b"\x03_25\x04_tcp\x03mx1"
     ]
-    assert (found[TLSA].ttl_seconds, found[TLSA].rdatas[0]) == (30, b"\2\0\2" + b"\xab" * 64)
-    assert (found[TLSA].rdatas[1][:3], len(found[TLSA].rdatas[1])) == (b"\3\1\1", 35)
+    assert (rrsets[TLSA].ttl_seconds, rrsets[TLSA].rdatas[0]) == (30, b"\2\0\2" + b"\xab" * 64)
+    assert (rrsets[TLSA].rdatas[1][:3], len(rrsets[TLSA].rdatas[1])) == (b"\3\1\1", 35)
     assert not loaded.problems
     path.write_text(path.read_text().replace("    dnssec: true\n", ""))
     assert "senders ignore TLSA records in an unsigned zone" in str(load(path).problems[0])

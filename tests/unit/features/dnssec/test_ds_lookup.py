@@ -17,9 +17,9 @@ SIGNATURE = "example.com. 7 RRSIG DS 13 2 3600 20300101000000 20200101000000 1 c
 @pytest.mark.parametrize(("records", "ttl"), [((DS, SIGNATURE), 3600), ((DS,), 7)])
 async def test_the_ttl_is_the_one_that_the_parent_gives(records: tuple[str], ttl: int) -> None:
     with fake_resolver(*records) as resolver:
-        found = await query_parent_ds(DnsClient(resolver.endpoint, 10_000), ZONE, 5)
-    assert found.rdatas == {bytes([0, 1, 13, 2]) + b"\xab" * 32}
-    assert (found.ttl_seconds, found.at) == (ttl, 5)
+        result = await query_parent_ds(DnsClient(resolver.endpoint, 10_000), ZONE, 5)
+    assert result.rdatas == {bytes([0, 1, 13, 2]) + b"\xab" * 32}
+    assert (result.ttl_seconds, result.at) == (ttl, 5)
 
 
 async def test_no_ds_is_something_else_than_no_knowledge(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -70,10 +70,10 @@ def _asked(snapshot: Snapshot) -> dict[bytes, bytes | None]:
 def test_it_counts_the_presignatures_that_it_makes() -> None:
     on_demand = OnDemandSigner(compile_table(signed(PLAIN, ["wild"]), 1))
     Task(SNAPSHOT).take_queried()
-    assert on_demand.made == 0
+    assert on_demand.signature_count == 0
     for rrtype in ("MX", "SOA"):
         assert ask(on_demand, make_query("customer.test.", rrtype, tail=DO)) is not None
-        assert on_demand.made == 1
+        assert on_demand.signature_count == 1
 
 
 def test_a_presignature_is_made_once_and_handed_on() -> None:
@@ -81,14 +81,14 @@ def test_a_presignature_is_made_once_and_handed_on() -> None:
     assert (name, others) == (APEX, [])
     assert presignature == Task(SNAPSHOT).presignature(APEX)
     # Existing precomputed signatures are reused if they cover the same records.
-    known = presigned(SNAPSHOT)
-    assert _asked(known) == {}
-    profile = known.profiles["default"]
+    with_signatures = presigned(SNAPSHOT)
+    assert _asked(with_signatures) == {}
+    profile = with_signatures.profiles["default"]
     soa = replace(profile.contents.soa, serial=7)
     profiles = {
-        **known.profiles,
+        **with_signatures.profiles,
         "default": replace(profile, contents=replace(profile.contents, soa=soa)),
     }
-    domains = {name: profiles[own.name] for name, own in known.domains.items()}
-    changed = signed(replace(known, profiles=profiles, domains=domains), ["wild"])
+    domains = {name: profiles[own.name] for name, own in with_signatures.domains.items()}
+    changed = signed(replace(with_signatures, profiles=profiles, domains=domains), ["wild"])
     assert list(_asked(changed)) == [APEX]

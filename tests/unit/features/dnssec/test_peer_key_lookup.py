@@ -78,8 +78,8 @@ nodes: {{server1: {{primary: 192.0.2.11}}}}
 zones: {{mx1.example.com: {{nameservers: {{{nameservers}}}}}}}
 {more}
 """)
-    found = peer_key_query(load(path).config, from_text("mx1.example.com."))
-    assert found.unknown == tuple(map(from_text, unknown))
+    queries = peer_key_query(load(path).config, from_text("mx1.example.com."))
+    assert queries.unknown == tuple(map(from_text, unknown))
 
 
 def test_secondaries_still_have_the_keys_that_a_server_lost(tmp_path: Path) -> None:
@@ -102,10 +102,10 @@ async def test_a_server_shows_its_keys_or_none_or_says_nothing() -> None:
             for name in (ZONE, *map(from_text, ("b.test.", "c.")))
         ]
         server.failing.add("c.")
-        found = await query_peer_keys(asked, 30)
+        results = await query_peer_keys(asked, 30)
         server.silent.add("example.com.")
-        found += await query_peer_keys(asked[:1], 0.01)
-    assert [each.get(server.endpoint, "no zone") for each in found] == [
+        results += await query_peer_keys(asked[:1], 0.01)
+    assert [each.get(server.endpoint, "no zone") for each in results] == [
         {key.dnskey},
         "no zone",
         None,

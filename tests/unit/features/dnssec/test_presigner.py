@@ -65,16 +65,19 @@ def test_many_presignatures_may_be_made_elsewhere() -> None:
     task = Task(snapshot)
     signer = snapshot.signed["default"].signer
     assert isinstance(signer, Signer)
-    names, before = list(task.missing(snapshot.domains, lambda: NO_PRESIGNATURES)), signer.made
+    names, before = (
+        list(task.missing(snapshot.domains, lambda: NO_PRESIGNATURES)),
+        signer.signature_count,
+    )
 
     def elsewhere(work: Callable[..., list[bytes]], *args: object) -> list[bytes]:
         # Pickle the arguments, as passing them to another process would.
         return work(*pickle.loads(pickle.dumps(args)))
 
     presignatures = dict(task.presign_all(names, elsewhere))
-    made = signer.made - before
+    for_one = signer.signature_count - before
     assert presignatures == {name: task.presignature(name) for name in names}
-    assert signer.made - before == 2 * made > 0
+    assert signer.signature_count - before == 2 * for_one > 0
 
 
 def test_on_demand_presignatures_are_kept_up_to_a_limit(

@@ -50,24 +50,24 @@ class Parent:
 @pytest.fixture
 async def world(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> AsyncIterator[SigningStage]:
     async with AsyncExitStack() as stack:
-        made = SigningStage(tmp_path, stack)
+        staged = SigningStage(tmp_path, stack)
         for patched in (parents, module, signing):
-            monkeypatch.setattr(patched, "time", SimpleNamespace(time=lambda: made.now))
+            monkeypatch.setattr(patched, "time", SimpleNamespace(time=lambda: staged.now))
         monkeypatch.setattr(signing, "_RETRY_SECONDS", 0.01)
         monkeypatch.setattr(parents, "_FAST_POLL_SECONDS", 0.01)
         monkeypatch.setattr(parents, "_COUNT_SECONDS", 0.01)
         monkeypatch.setattr(parents, "DnsClient", Parent)
         Parent.ds = None
-        yield made
+        yield staged
 
 
 async def test_a_rollover_follows_the_parents_ds(world: SigningStage) -> None:
     world.write("parent_resolver: 192.0.2.53")
     rolling = Rollovers(await world.start(), world.signing)
     await rolling.start(world.stack)
-    (found,) = rolling.describe()
-    assert (found["zone"], found["parent"]["state"]) == ("example.com", "not asked")
-    Parent.ds = found["records"]["sha256"]
+    (described,) = rolling.describe()
+    assert (described["zone"], described["parent"]["state"]) == ("example.com", "not asked")
+    Parent.ds = described["records"]["sha256"]
     rolling.looking.wake.set()
     await until(lambda: rolling.describe()[0]["parent"]["state"] == "match")
     (old,) = world.signing.current.keys[ZONE]
@@ -90,8 +90,8 @@ async def test_a_rollover_follows_the_parents_ds(world: SigningStage) -> None:
     world.now += 3610
     await until(lambda: not world.publisher.table.snapshot.signed)
     assert rolling.describe() == []
-    (told,) = rolling.unusable()
-    assert told.startswith("example.com is unsigned because DNSSEC was withdrawn")
+    (message,) = rolling.unusable()
+    assert message.startswith("example.com is unsigned because DNSSEC was withdrawn")
 
 
 async def test_a_zone_whose_key_is_gone_is_reported_with_the_reason(world: SigningStage) -> None:
@@ -119,9 +119,9 @@ async def test_the_key_of_one_zone_keeps_no_verb_from_the_others(world: SigningS
     rolling = Rollovers(await world.start(), world.signing)
     with pytest.raises(UnsafeError, match=r"^plain.test is answered with SERVFAIL:\n.*\(RSASHA256"):
         rolling.describe_one("plain.test")
-    found = rolling.describe_one("example.com")
-    assert (found["state"], len(found["records"]["sha256"])) == ("signed", 1)
-    (remark,) = found["troubles"]
+    described = rolling.describe_one("example.com")
+    assert (described["state"], len(described["records"]["sha256"])) == ("signed", 1)
+    (remark,) = described["troubles"]
     assert "this machine's clock" in remark
     assert (await rolling.roll("example.com"))["state"] == "new key"
 
@@ -133,9 +133,9 @@ async def test_without_a_resolver_the_operator_confirms_the_parents_ds(
     with pytest.raises(UnsafeError, match="start one with `rrdns dnssec roll`"):
         await rolling.roll("example.com", ds_seen=True)
     await rolling.withdraw("example.com")
-    found = await rolling.withdraw("example.com", ds_gone=True)
+    described = await rolling.withdraw("example.com", ds_gone=True)
     # The DS TTL is unknown, so wait a day, plus an hour for the parent's name servers.
-    assert found["next"]["at"] == int(world.now) + 86400 + 3602
+    assert described["next"]["at"] == int(world.now) + 86400 + 3602
 
 
 async def test_a_visibly_unsafe_step_is_refused(world: SigningStage) -> None:
@@ -160,8 +160,8 @@ async def test_a_zone_below_ours_has_its_parent_here(world: SigningStage) -> Non
     await rolling.start(world.stack)
 
     def state() -> tuple[str, str]:
-        found = rolling.describe_one("sub.example.com")
-        return found["state"], found["parent"]["state"]
+        described = rolling.describe_one("sub.example.com")
+        return described["state"], described["parent"]["state"]
 
     await until(lambda: state() == ("signed", "match"))
     await rolling.roll("sub.example.com")
@@ -214,8 +214,8 @@ async def test_the_hosted_zones_of_a_profile_change_their_keys_with_it(world: Si
     rolling = Rollovers(await world.start(), world.signing)
 
     def states() -> dict[str, tuple[str, int]]:
-        found = {each["zone"]: (each["state"], len(each["keys"])) for each in rolling.describe()}
-        return {name: found[name] for name in ("profile:default", "a.test", "b.test")}
+        by_zone = {each["zone"]: (each["state"], len(each["keys"])) for each in rolling.describe()}
+        return {name: by_zone[name] for name in ("profile:default", "a.test", "b.test")}
 
     await rolling.roll("profile:default")
     rolled = ("new key", 2)

@@ -24,9 +24,9 @@ from rrdns.model.names import from_text
 @pytest.fixture
 async def world(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> AsyncIterator[SigningStage]:
     async with AsyncExitStack() as stack:
-        made = SigningStage(tmp_path, stack)
-        monkeypatch.setattr(module, "time", SimpleNamespace(time=lambda: made.now))
-        yield made
+        staged = SigningStage(tmp_path, stack)
+        monkeypatch.setattr(module, "time", SimpleNamespace(time=lambda: staged.now))
+        yield staged
 
 
 async def test_a_first_start_makes_a_key_and_signs(world: SigningStage) -> None:
@@ -220,12 +220,12 @@ async def test_two_servers_with_one_directory_of_keys_sign_the_same_bytes(
     shutil.copytree(world.directory / "keys", second.directory / "keys")
     second.write("generate: false")
     await second.start()
-    found = []
+    serials = []
     for stage in (world, second):
         snapshot = stage.publisher.table.snapshot
         place = zone_at(snapshot, ZONE)
         assert place is not None
         # Skip the SOA's signature: the serial comes from the time of each server's own file.
-        found.append(list(records(snapshot, place))[1:])
-    assert found[0] == found[1]
-    assert len(found[0]) > 10
+        serials.append(list(records(snapshot, place))[1:])
+    assert serials[0] == serials[1]
+    assert len(serials[0]) > 10

@@ -24,7 +24,7 @@ def test_the_order_of_records_and_the_case_of_names_change_no_signature() -> Non
     one = signer()
     first = one.sign(ZONE, ZONE, SET)
     assert one.sign(ZONE, ZONE, RRset(A, 60, SET.rdatas[::-1])) is first
-    assert one.made == 1
+    assert one.signature_count == 1
     upper, lower = (RRset(MX, 60, (b"\0\1" + from_text(name),)) for name in ("mx.", "mx."))
     upper = RRset(MX, 60, (b"\0\1\2MX\0",))
     assert one.sign(ZONE, ZONE, upper) == one.sign(ZONE, ZONE, lower)
@@ -72,7 +72,7 @@ def test_the_signature_cache_is_bounded(monkeypatch: pytest.MonkeyPatch) -> None
     for _ in range(2):
         for octet in range(3):
             one.sign(ZONE, ZONE, RRset(A, 60, (bytes([octet, 0, 0, 1]),)))
-    assert one.made == 6
+    assert one.signature_count == 6
 
 
 def test_a_signature_lasts_longer_than_it_is_given_out() -> None:
@@ -109,8 +109,8 @@ def test_the_oldest_signatures_of_many_zones_expire_no_earlier_than_reported() -
     for second in (0, 1800, 3599):
         one = signer(now=NOW - NOW % 3600 + second)
         ends = [one.expiration(zone) for zone in zones]
-        told = WINDOWS.earliest_expiration(one.terms.now)
-        assert told == min(ends)
+        expiration = WINDOWS.earliest_expiration(one.terms.now)
+        assert expiration == min(ends)
 
 
 def test_the_list_of_queried_domains_is_bounded(monkeypatch: pytest.MonkeyPatch) -> None:

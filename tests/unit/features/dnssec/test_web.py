@@ -12,8 +12,8 @@ def test_each_signed_zone_has_a_row() -> None:
     zone = from_text("example.com.")
     key = make_key(zone)
     foreign = Parent(frozenset({b"other"}), 60, NOW)
-    found = describe(zone, [key], NOW + 3 * 86400, foreign, NOW)
-    page = "".join(status(SignedView([found])).html(NOW))
+    described = describe(zone, [key], NOW + 3 * 86400, foreign, NOW)
+    page = "".join(status(SignedView([described])).html(NOW))
     assert f'<td>example.com</td><td data-label="key tags">{key.tag}</td>' in page
     assert '<td data-label="signatures expire in">3d</td>' in page
     assert '<span class="state down">matches no key</span>' in page
@@ -22,7 +22,7 @@ def test_each_signed_zone_has_a_row() -> None:
 
 def test_a_zone_in_trouble_is_in_the_status() -> None:
     zone = from_text("example.com.")
-    found = describe(zone, [make_key(zone)], NOW, None, NOW)
-    signed = SignedView([found, found | {"trouble": "another key"}])
+    described = describe(zone, [make_key(zone)], NOW, None, NOW)
+    signed = SignedView([described, described | {"trouble": "another key"}])
     wanted = {"zone": "example.com", "parent": "not asked", "trouble": "another key"}
     assert status(signed).keys["signed_zones"] == [wanted]

@@ -39,8 +39,8 @@ def test_an_address_and_its_password(tmp_path: Path) -> None:
     url = read_address("postgresql://panel:a@b@one:5433,two/panel?sslmode=require", None)
     assert (url.password, url.database) == ("a@b", "panel")
     assert url.query == {"sslmode": "require", "host": ("one:5433", "two")}
-    found = parameters(url)
-    assert (found["host"], found["port"], found["dbname"]) == ("one,two", "5433,", "panel")
+    parsed = parameters(url)
+    assert (parsed["host"], parsed["port"], parsed["dbname"]) == ("one,two", "5433,", "panel")
     for scheme in ("postgresql", "mysql", "mariadb", "sqlite"):
         prepare(f"{scheme}:///panel")
 

@@ -76,10 +76,10 @@ async def test_json_and_headers_from_a_file(tmp_path: Path) -> None:
         return web.json_response({"data": [{"name": "one.test"}, {"name": "a\nb#c"}, {}]})
 
     async with _serving(handler) as url:
-        found = await _page(url, "json", "data[*].name", str(secret)).fetch()
+        texts = await _page(url, "json", "data[*].name", str(secret)).fetch()
         # Characters that would break the line format are escaped, so each item stays one invalid
         # name.
-        assert found == {None: b"one.test\na\\010b\\035c\n(null)"}
+        assert texts == {None: b"one.test\na\\010b\\035c\n(null)"}
 
 
 @pytest.mark.parametrize(
@@ -165,9 +165,9 @@ async def test_all_pages_of_a_list_are_read() -> None:
         async with _serving(handler) as url:
             fetcher = _page(url, form, path)
             for _ in range(2):
-                found = await fetcher.fetch()
-                assert found is not None
-                assert found[None].decode().split() == NAMES
+                texts = await fetcher.fetch()
+                assert texts is not None
+                assert texts[None].decode().split() == NAMES
 
 
 async def test_the_size_limit_applies_to_all_pages_together(monkeypatch) -> None:
@@ -203,9 +203,9 @@ async def test_a_list_that_changes_between_its_pages_is_read_again() -> None:
         return web.Response(text=f"customer{asked[0]}.test", headers=more)
 
     async with _serving(handler) as url:
-        found = await _page(url).fetch()
-        assert found is not None
-        assert len(found[None].split()) == 49
+        texts = await _page(url).fetch()
+        assert texts is not None
+        assert len(texts[None].split()) == 49
         assert asked[0] > 3
     async with _serving(restless) as url:
         with pytest.raises(FetchError, match="kept changing while its pages were read"):
@@ -271,5 +271,5 @@ async def test_the_user_in_an_address_is_sent_unless_a_file_has_another(tmp_path
     async with _serving(handler) as url:
         address = url.replace("//", "//panel:a%41@")
         assert await _page(address).fetch() == {None: b"Basic cGFuZWw6YUE="}
-        found = await _page(address, headers=str(tmp_path / "headers")).fetch()
-        assert found == {None: b"Bearer x"}
+        texts = await _page(address, headers=str(tmp_path / "headers")).fetch()
+        assert texts == {None: b"Bearer x"}

@@ -45,8 +45,8 @@ def snapshot(directory: Path, text: str = TEXT) -> Snapshot:
     return make_snapshot(load_text(directory, text), {}, seed=SEEDS.randbytes(16))
 
 
-def named(found: list[Question], kind: Kind) -> list[Question]:
-    return [each for each in found if each.kind is kind]
+def named(asked: list[Question], kind: Kind) -> list[Question]:
+    return [each for each in asked if each.kind is kind]
 
 
 async def test_servers_with_the_same_configuration_say_the_same(tmp_path: Path) -> None:
@@ -97,7 +97,7 @@ async def test_records_missing_on_a_peer_are_described(tmp_path: Path) -> None:
     ],
 )
 async def test_whatever_a_forgotten_reload_leaves_is_reported(
-    tmp_path: Path, before: str, after: str, name: str, told: tuple[str, str]
+    tmp_path: Path, before: str, after: str, name: str, wanted: tuple[str, str]
 ) -> None:
     text = TEXT.replace("primary, max_answers: 4}}", "primary}}").replace(
         "\nprofiles:", "\n    records: {www: {type: A, values: [192.0.2.80]}}\nprofiles:"
@@ -110,15 +110,15 @@ async def test_whatever_a_forgotten_reload_leaves_is_reported(
     asked = list(questions(here, (0.5,)))
     async with answering(snapshot(tmp_path, text.replace(before, after))) as other:
         there = await peer_answers(other.endpoint, asked, here)
-    found = {
+    differences = {
         to_text(each.name): in_words(local_answer(here, each), there[each])
         for each in asked
         if local_answer(here, each) != there[each]
     }
     full = name if "." in name else f"{name}.example.com".removeprefix(".")
-    for words, expected in zip(found[f"{full}."], told, strict=True):
+    for words, expected in zip(differences[f"{full}."], wanted, strict=True):
         assert expected in words
-    assert len(found) == 1
+    assert len(differences) == 1
 
 
 def test_the_letter_case_of_names_makes_no_difference() -> None:
@@ -153,8 +153,8 @@ def test_signatures_that_do_not_hold_now_are_reported() -> None:
 async def test_very_many_records_are_sampled(tmp_path: Path) -> None:
     many = ", ".join(f"r{n}: {{type: A, values: [192.0.2.80]}}" for n in range(99))
     text = TEXT.replace("\nprofiles:", f"\n    records: {{{many}}}\nprofiles:")
-    found = named(list(questions(snapshot(tmp_path, text), (0.1, 0.9))), Kind.ZONE)
-    assert len(found) == 3
+    asked = named(list(questions(snapshot(tmp_path, text), (0.1, 0.9))), Kind.ZONE)
+    assert len(asked) == 3
 
 
 async def test_one_that_says_nothing(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -49,8 +49,8 @@ async def test_a_drain_and_a_forgotten_reload_are_reported(
             await until(
                 lambda: service.features.get("peers").states[0].differences, "it is asked at once"
             )
-            (found,) = service.features.get("peers").states[0].differences
-            assert (found.name, found.here, found.there) == (
+            (difference,) = service.features.get("peers").states[0].differences
+            assert (difference.name, difference.here, difference.there) == (
                 "mx1.example.com",
                 ONE,
                 f"{ONE}, {TWO}",
@@ -97,8 +97,8 @@ async def test_a_difference_keeps_its_age_after_a_restart_or_a_new_peer(
     monkeypatch.setattr(others, "_CONFIRM_SECONDS", 0.02)
     seen: list[float] = []
 
-    def patience(_: PeerMonitor, found: OpenDifference) -> float:
-        seen.append(found.since)
+    def patience(_: PeerMonitor, difference: OpenDifference) -> float:
+        seen.append(difference.since)
         return 0.0
 
     monkeypatch.setattr(PeerMonitor, "_patience", patience)

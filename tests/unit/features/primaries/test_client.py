@@ -35,11 +35,11 @@ async def _fault(
 
 async def test_the_first_primary_that_answers_well_counts() -> None:
     async with scripted(plainly(soa(7), NS)) as bad, scripted(WHOLE) as good:
-        found = await fetch(APEX, [bad.at(), good.at()], None, PrimarySettings())
-        assert found.version is not None
-        assert (found.version.serial, found.kind, found.primary) == (7, "axfr", good.at())
+        fetched = await fetch(APEX, [bad.at(), good.at()], None, PrimarySettings())
+        assert fetched.version is not None
+        assert (fetched.version.serial, fetched.kind, fetched.primary) == (7, "axfr", good.at())
         # If the local version is current, the primary sends no new version.
-        again = await fetch(APEX, [good.at()], found.version, PrimarySettings())
+        again = await fetch(APEX, [good.at()], fetched.version, PrimarySettings())
         assert (again.version, again.kind) == (None, "ixfr")
         assert good.asked == ["AXFR", "IXFR"]
         # If the primary rejects IXFR, the client falls back to AXFR.
@@ -48,23 +48,23 @@ async def test_the_first_primary_that_answers_well_counts() -> None:
             if good.asked[-1] == "IXFR"
             else plainly(soa(8), NS, soa(8))(query)
         )
-        found = await fetch(APEX, [good.at()], found.version, PrimarySettings())
-        assert found.version is not None
-        assert (found.version.serial, found.kind) == (8, "axfr")
+        fetched = await fetch(APEX, [good.at()], fetched.version, PrimarySettings())
+        assert fetched.version is not None
+        assert (fetched.version.serial, fetched.kind) == (8, "axfr")
         # A primary without IXFR support may send an empty response and keep the connection open.
         good.answers = lambda query: (
             [message(ident=query.id), None]
             if good.asked[-1] == "IXFR"
             else plainly(soa(9), NS, soa(9))(query)
         )
-        found = await fetch(APEX, [good.at()], found.version, PrimarySettings())
-        assert found.version is not None
-        assert (found.version.serial, found.kind) == (9, "axfr")
+        fetched = await fetch(APEX, [good.at()], fetched.version, PrimarySettings())
+        assert fetched.version is not None
+        assert (fetched.version.serial, fetched.kind) == (9, "axfr")
         # The error reports one primary's old serial, not that the other primary is unreachable.
         good.answers = WHOLE
         with pytest.raises(TransferError, match="7 is older than the local serial 9"):
             await fetch(
-                APEX, [Primary("127.0.0.1", 1), good.at()], found.version, PrimarySettings()
+                APEX, [Primary("127.0.0.1", 1), good.at()], fetched.version, PrimarySettings()
             )
 
 
@@ -74,15 +74,15 @@ async def test_a_primary_that_does_not_answer_ixfr_gets_an_axfr_query(
     monkeypatch.setattr(module, "_SILENCE_SECONDS", 3.0)
     silence: list[bytes | None] = [None]
     async with scripted(WHOLE) as server:
-        known = (await fetch(APEX, [server.at()], None, PrimarySettings())).version
+        version = (await fetch(APEX, [server.at()], None, PrimarySettings())).version
         server.answers = lambda query: (
             silence if server.asked[-1] == "IXFR" else plainly(soa(8), NS, soa(8))(query)
         )
         mute: dict[Primary, float] = {}
         for _ in range(2):
-            found = await fetch(APEX, [server.at()], known, PrimarySettings(), mute)
-            assert found.version is not None
-            assert (found.version.serial, found.kind) == (8, "axfr")
+            fetched = await fetch(APEX, [server.at()], version, PrimarySettings(), mute)
+            assert fetched.version is not None
+            assert (fetched.version.serial, fetched.kind) == (8, "axfr")
         # The second fetch skips IXFR, because this primary is now known to ignore it.
         assert server.asked == ["AXFR", "IXFR", "AXFR", "AXFR"]
         # An IXFR that exceeds the record limit falls back to AXFR, since the full zone may be
@@ -92,9 +92,9 @@ async def test_a_primary_that_does_not_answer_ixfr_gets_an_axfr_query(
             if server.asked[-1] == "IXFR"
             else plainly(soa(9), NS, soa(9))(query)
         )
-        found = await fetch(APEX, [server.at()], known, PrimarySettings((), max_records=20))
-        assert found.version is not None
-        assert found.version.serial == 9
+        fetched = await fetch(APEX, [server.at()], version, PrimarySettings((), max_records=20))
+        assert fetched.version is not None
+        assert fetched.version.serial == 9
 
 
 async def test_a_primary_can_go_on_while_a_large_zone_is_read(
@@ -114,23 +114,23 @@ async def test_a_primary_can_go_on_while_a_large_zone_is_read(
         sent.set()
 
     monkeypatch.setattr(PrimaryTransfer, "take", slowly)
-    found = await _fetched(answers)
-    assert found.version is not None
-    assert len(found.version.rrsets) == 2
+    fetched = await _fetched(answers)
+    assert fetched.version is not None
+    assert len(fetched.version.rrsets) == 2
 
 
 async def test_an_older_serial_is_the_owner_s_wish_only_if_all_have_it() -> None:
     async with scripted(WHOLE) as one, scripted(WHOLE) as other:
         newest = plainly(soa(9), NS, soa(9))
         one.answers = newest
-        known = (await fetch(APEX, [one.at()], None, PrimarySettings())).version
+        version = (await fetch(APEX, [one.at()], None, PrimarySettings())).version
         one.answers = WHOLE
         for primaries, serial in (
             ([one.at(), other.at()], 7),
             ([one.at(), Primary("127.0.0.1", 1)], None),
         ):
             with pytest.raises(TransferError, match="7 is older than the local serial 9") as caught:
-                await fetch(APEX, primaries, known, PrimarySettings())
+                await fetch(APEX, primaries, version, PrimarySettings())
             assert caught.value.serial == serial
 
 
@@ -168,8 +168,8 @@ async def test_an_unreachable_primary_is_reported_with_the_os_error() -> None:
 
 async def test_a_signed_stream_is_one_chain() -> None:
     texts = [[soa(7)], [NS], [soa(7)]]
-    found = await _fetched(signed(*texts), KEY)
-    assert found.version is not None
+    fetched = await _fetched(signed(*texts), KEY)
+    assert fetched.version is not None
     for keys, why in (
         ({0: None}, "no valid signature of the TSIG key panel"),
         ({1: OTHER}, "no valid signature of the TSIG key panel"),

@@ -42,7 +42,7 @@ class Secondary:
         self.answer = answer
         self.held = held
         self.is_closed = False
-        self.told: list[tuple[str, int]] = []
+        self.notified: list[tuple[str, int]] = []
         self.asked: list[str] = []
         self.unsigned = 0
         asyncio.get_running_loop().add_reader(self.socket, self._receive)
@@ -52,7 +52,7 @@ class Secondary:
         message = dns.message.from_wire(packet, keyring=RING)
         name = str(message.question[0].name)
         if message.opcode() == dns.opcode.NOTIFY:
-            self.told.append((name, message.answer[0][0].serial))
+            self.notified.append((name, message.answer[0][0].serial))
             self.unsigned += not message.had_tsig
             reply = self.answer(message)
         else:
@@ -125,7 +125,7 @@ async def test_an_up_to_date_secondary_is_notified_once(key: TsigKey | None) -> 
         notifier.notify(ZONES[0])
         assert notifier.behind == 1
         await until(lambda: not notifier.behind, "what it has")
-        assert (secondary.told, secondary.asked) == ([("zone0.test.", 7)], ["zone0.test."])
+        assert (secondary.notified, secondary.asked) == ([("zone0.test.", 7)], ["zone0.test."])
         assert notifier.results == {"ok": 1}
         assert notifier.last is not None
         assert notifier.last.result == "ok"
@@ -134,7 +134,7 @@ async def test_an_up_to_date_secondary_is_notified_once(key: TsigKey | None) -> 
 async def test_a_secondary_that_acknowledges_but_never_transfers_is_behind() -> None:
     async with stage(says(), held=HAS_NOTHING.copy()) as (secondary, notifier):
         notifier.notify(ZONES[0])
-        await until(lambda: len(secondary.told) >= 3, "some repetitions")
+        await until(lambda: len(secondary.notified) >= 3, "some repetitions")
         assert notifier.behind == 1
         secondary.held["zone0.test."] = 7
         await until(lambda: not notifier.behind, "what it has")
@@ -147,12 +147,12 @@ async def test_a_silent_secondary_is_notified_again_with_the_newest_serial(
     async with stage(lambda _: None, serials=iter(range(1000)), held={}) as (secondary, notifier):
         notifier.notify(ZONES[0])
         notifier.notify(ZONES[1])
-        await until(lambda: len(secondary.told) >= 6, "some repetitions")
+        await until(lambda: len(secondary.notified) >= 6, "some repetitions")
         assert notifier.behind == 2
         assert notifier.results["timeout"] >= 4
         secondary.answer = says()
         await until(lambda: not notifier.behind, "the acknowledgement")
-        serials = [serial for _, serial in secondary.told]
+        serials = [serial for _, serial in secondary.notified]
         assert serials == sorted(serials)
 
 
@@ -181,7 +181,7 @@ async def test_an_unresponsive_secondary_is_notified_of_a_change_at_once(
         notifier._is_silent = True
         notifier.notify_paced(ZONES[:1])
         await until(lambda: not notifier.behind, "the change")
-        assert set(secondary.told) == {("zone0.test.", 7)}
+        assert set(secondary.notified) == {("zone0.test.", 7)}
 
 
 async def test_a_secondary_without_the_zone_is_neither_behind_nor_unresponsive(
@@ -198,11 +198,11 @@ async def test_a_secondary_without_the_zone_is_neither_behind_nor_unresponsive(
         await until(lambda: not notifier.behind, "the one that it has")
         notifier.notify(ZONES[1])
         await until(lambda: not notifier.behind, "its answer to the question")
-        assert secondary.told.count(("zone1.test.", 7)) == 2
+        assert secondary.notified.count(("zone1.test.", 7)) == 2
         notifier.notify_if_outdated(ZONES[1:])
         await until(lambda: len(set(secondary.asked)) == len(ZONES), "all questions")
         await until(lambda: not notifier._open, "all answers")
-        assert len(secondary.told) == 3
+        assert len(secondary.notified) == 3
     assert "event=notify_unanswered" not in caplog.text
 
 
@@ -231,7 +231,7 @@ async def test_a_notify_after_an_soa_query_is_signed() -> None:
     # Knot accepts only signed NOTIFY messages from a primary that has a TSIG key.
     async with stage(says(), held=HAS_NOTHING.copy()) as (secondary, notifier):
         notifier.notify_if_outdated(ZONES[:3])
-        await until(lambda: len(secondary.told) >= 3, "a message for each")
+        await until(lambda: len(secondary.notified) >= 3, "a message for each")
         assert secondary.unsigned == 0
 
 
@@ -251,9 +251,9 @@ async def test_a_secondary_that_refuses_queries_is_still_notified(is_silent: boo
         if is_silent:
             secondary._says = lambda *_: None
         notifier.notify_if_outdated(ZONES[:2])
-        await until(lambda: len(secondary.told) == 2, "both zones")
+        await until(lambda: len(secondary.notified) == 2, "both zones")
         await until(lambda: not notifier._open, "the end")
-        assert len(secondary.told) == 2
+        assert len(secondary.notified) == 2
 
 
 async def test_a_newer_serial_than_ours_is_passed_on() -> None:
@@ -280,20 +280,20 @@ async def test_a_long_list_goes_out_as_it_is_fetched_and_news_at_once(
     async with stage(says(), held=HAS_NOTHING.copy()) as (secondary, notifier):
         notifier.notify_paced([*ZONES[1:], from_text("gone.test")])
         assert notifier.behind == len(ZONES)
-        await until(lambda: len(secondary.told) == 10, "the first ones")
+        await until(lambda: len(secondary.notified) == 10, "the first ones")
         await asyncio.sleep(0.05)
-        assert len(secondary.told) == 10
+        assert len(secondary.notified) == 10
         notifier.notify(ZONES[0])
-        await until(lambda: len(secondary.told) == 11, "the news")
-        assert secondary.told[-1] == ("zone0.test.", 7)
+        await until(lambda: len(secondary.notified) == 11, "the news")
+        assert secondary.notified[-1] == ("zone0.test.", 7)
 
         def has_fetched_all() -> bool:
-            for name, serial in secondary.told:
+            for name, serial in secondary.notified:
                 notifier.note_transfer(from_text(name), serial)
             return not notifier.behind
 
         await until(has_fetched_all, "all of them")
-        assert {name for name, _ in secondary.told} == set(map(to_text, ZONES))
+        assert {name for name, _ in secondary.notified} == set(map(to_text, ZONES))
 
 
 async def test_only_outdated_zones_are_notified_after_a_start(
@@ -306,4 +306,4 @@ async def test_only_outdated_zones_are_notified_after_a_start(
         # Zones whose serial has not been queried yet are assumed to be up to date.
         assert notifier.behind == 0
         await until(lambda: len(secondary.asked) >= len(ZONES), "all questions")
-        await until(lambda: secondary.told == [("zone5.test.", 7)], "the one that it lacks")
+        await until(lambda: secondary.notified == [("zone5.test.", 7)], "the one that it lacks")

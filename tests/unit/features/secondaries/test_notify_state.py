@@ -12,9 +12,9 @@ from rrdns.model.endpoints import Endpoint
      ("::1", None, "::")],
 )  # fmt: skip
 def test_the_source_is_ours(address: str, source: str | None, own: str) -> None:
-    with socket_to(Endpoint(address, 53), source) as made:
-        assert made.getsockname()[0] == own
-        assert not made.getblocking()
+    with socket_to(Endpoint(address, 53), source) as sender:
+        assert sender.getsockname()[0] == own
+        assert not sender.getblocking()
 
 
 def test_a_slow_secondary_is_notified_of_fewer_zones_at_a_time() -> None:

@@ -5,7 +5,7 @@ from rrdns.features.secondaries.web import status
 from rrdns.model.names import from_text
 
 NEW = SecondaryState("2001:db8::1", 53, 2)
-KNOWN = SecondaryState(
+CURRENT = SecondaryState(
     "192.0.2.1",
     53,
     0,
@@ -13,11 +13,11 @@ KNOWN = SecondaryState(
     LastNotify(90.0, "ok"),
     LastTransfer(95.0, from_text("a.test."), 7),
 )
-STATUS = status((NEW, KNOWN))
+STATUS = status((NEW, CURRENT))
 
 
 def test_the_status_has_an_entry_for_each() -> None:
-    new, known = STATUS.keys["secondaries"]
+    new, current = STATUS.keys["secondaries"]
     assert new == {
         "address": "2001:db8::1",
         "port": 53,
@@ -27,8 +27,8 @@ def test_the_status_has_an_entry_for_each() -> None:
         "last_notify": None,
         "last_transfer": None,
     }
-    assert known["last_notify"] == {"at": 90.0, "result": "ok"}
-    assert known["last_transfer"] == {"at": 95.0, "zone": "a.test.", "serial": 7}
+    assert current["last_notify"] == {"at": 90.0, "result": "ok"}
+    assert current["last_transfer"] == {"at": 95.0, "zone": "a.test.", "serial": 7}
 
 
 def test_the_page_has_a_table_only_with_secondaries() -> None:
@@ -42,8 +42,8 @@ def test_the_page_has_a_table_only_with_secondaries() -> None:
 
 def test_results_that_matter_are_there_before_they_happen() -> None:
     rows = {each.name: each.samples() for each in STATUS.metrics}
-    new, known = "[2001:db8::1]:53", "192.0.2.1:53"
+    new, current = "[2001:db8::1]:53", "192.0.2.1:53"
     assert rows["rrdns_notifies_total"] == [
-        ((new, "ok"), 0), ((new, "timeout"), 0), ((known, "ok"), 4), ((known, "timeout"), 0)
+        ((new, "ok"), 0), ((new, "timeout"), 0), ((current, "ok"), 4), ((current, "timeout"), 0)
     ]  # fmt: skip
-    assert rows["rrdns_secondary_behind"] == [((new,), 2), ((known,), 0)]
+    assert rows["rrdns_secondary_behind"] == [((new,), 2), ((current,), 0)]

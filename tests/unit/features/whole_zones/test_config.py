@@ -29,9 +29,9 @@ $TTL 3600
 @pytest.fixture
 def path(tmp_path: Path) -> Path:
     """Return the path of a configuration that loads `*.zone` from its own directory."""
-    found = tmp_path / "rrdns.yaml"
-    found.write_text(OF_FILES)
-    return found
+    config_path = tmp_path / "rrdns.yaml"
+    config_path.write_text(OF_FILES)
+    return config_path
 
 
 def _write(path: Path, name: str, text: str = HEAD) -> None:
@@ -152,9 +152,9 @@ def test_the_second_file_of_a_zone_is_refused(path: Path, dnssec: str) -> None:
     path.write_text(OF_FILES.replace("    mx:", f"    dnssec: {dnssec}\n    mx:"))
     for name in ("a", "b"):
         _write(path, name, HEAD.replace("@ IN SOA", "shop.test. IN SOA"))
-    told = [each.message for each in load(path, tolerant=True).problems]
+    messages = [each.message for each in load(path, tolerant=True).problems]
     first = path.parent / "a.zone"
-    assert f"the zone shop.test is already defined in {first}: keep one of the two" in told
+    assert f"the zone shop.test is already defined in {first}: keep one of the two" in messages
 
 
 def test_a_cname_alone_at_the_apex_leaves_the_profile(path: Path) -> None:
@@ -210,12 +210,12 @@ def test_another_text_of_a_plain_file_makes_its_zone_alone(path: Path, more: str
     file = str(path.parent / "shop.test.zone")
     earlier = load(path).cache.earlier
     other = f"{HEAD}www A 192.0.2.81\n{more}"
-    made = earlier.remade(file, other.encode())
+    repacked = earlier.remade(file, other.encode())
     _write(path, "shop.test", other)
     apex = from_text("shop.test.")
-    if made is not None:
+    if repacked is not None:
         # Without the C extension, `remade` returns None and a full reload is needed.
-        assert made == (apex, packed_zones(load(path).config.zones)[apex])
+        assert repacked == (apex, packed_zones(load(path).config.zones)[apex])
     assert earlier.remade("unknown", other.encode()) is None
 
 
@@ -234,9 +234,11 @@ def test_a_backup_copy_of_the_file_is_reported_and_ignored(path: Path, dnssec: s
     www = _zone(loaded.config, "shop.test").contents.rrsets[b"\3www"][A]
     assert www.rdatas == (b"\xc0\0\x02\x51",)
     first = path.parent / "shop.test.zone"
-    (told,) = [each for each in loaded.problems if "is already defined in" in each.message]
-    assert told.file == str(path.parent / "Copy of shop.test.zone")
-    assert told.message == f"the zone shop.test is already defined in {first}: keep one of the two"
+    (problem,) = [each for each in loaded.problems if "is already defined in" in each.message]
+    assert problem.file == str(path.parent / "Copy of shop.test.zone")
+    assert (
+        problem.message == f"the zone shop.test is already defined in {first}: keep one of the two"
+    )
 
 
 def test_files_of_the_name_server_are_no_zones_of_customers(path: Path) -> None:
@@ -244,18 +246,18 @@ def test_files_of_the_name_server_are_no_zones_of_customers(path: Path) -> None:
     _write(path, "root")
     loaded = load(path)
     assert [to_text(apex) for apex, _ in loaded.config.whole_zones()] == ["shop.test."]
-    (told,) = [
+    (message,) = [
         each.message for each in loaded.advice + loaded.problems if "left out" in each.message
     ]
-    assert told.endswith("root.zone")
+    assert message.endswith("root.zone")
 
 
 def test_a_directory_that_cannot_be_read_is_not_empty(path: Path) -> None:
     loop = path.parent / "loop"
     loop.symlink_to(loop)
     path.write_text(OF_FILES.replace("*.zone", "loop/*.zone"))
-    told = [str(each) for each in load(path, tolerant=True).problems]
-    (problem,) = (each for each in told if "zone_files" in each)
+    messages = [str(each) for each in load(path, tolerant=True).problems]
+    (problem,) = (each for each in messages if "zone_files" in each)
     assert f"zone_files: {loop} cannot be read: " in problem
 
 
@@ -272,8 +274,8 @@ def test_the_first_item_that_finds_a_file_has_it(path: Path) -> None:
         "other.test.": "default",
     }
     path.write_text(text + item)
-    told = [str(each) for each in load(path).problems]
-    (problem,) = (each for each in told if "zone_files" in each)
+    messages = [str(each) for each in load(path).problems]
+    (problem,) = (each for each in messages if "zone_files" in each)
     assert problem.endswith(
         "earlier items of `domains` already match all these files: move this item up"
     )

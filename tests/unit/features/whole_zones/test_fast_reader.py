@@ -49,15 +49,15 @@ def quick(monkeypatch: pytest.MonkeyPatch) -> list[bool]:
         from rrdns.features.whole_zones import _fast_reader as _plainzones
     except ImportError:
         missing("_plainzones is not built: RRDNS_NATIVE=require pip install -e .")
-    found = []
+    results = []
 
     def note(*arguments: Any) -> tuple[Name, bytes, bool] | None:
-        made = _plainzones.pack_plain(*arguments)
-        found.append(made is not None)
-        return made
+        packed = _plainzones.pack_plain(*arguments)
+        results.append(packed is not None)
+        return packed
 
     monkeypatch.setattr(plainzones, "_pack_plain", note)
-    return found
+    return results
 
 
 def _both(path: Path, monkeypatch: pytest.MonkeyPatch) -> tuple[LoadResult, LoadResult]:
@@ -81,8 +81,8 @@ def _assert_same(one: LoadResult, other: LoadResult) -> None:
     assert [apex for apex in quick if quick[apex] != long[apex]] == []
     assert (one.problems, one.advice) == (other.problems, other.advice)
     assert (one.config.sha256, one.files) == (other.config.sha256, other.files)
-    told, wanted = one.cache.earlier, other.cache.earlier
-    assert (told.apexes, told.warnings) == (wanted.apexes, wanted.warnings)
+    cached, wanted = one.cache.earlier, other.cache.earlier
+    assert (cached.apexes, cached.warnings) == (wanted.apexes, wanted.warnings)
 
 
 @pytest.mark.parametrize("overlay", OVERLAYS)

@@ -21,18 +21,18 @@ _SOA = "@ 60 IN SOA ns.panel.test. hostmaster.panel.test. 1 7200 900 1209600 300
 
 @pytest.mark.parametrize("name", ["shop.test.zone", "shop.test.db", "shop.test"])
 def test_the_file_names_the_zone_where_the_text_does_not(name: str) -> None:
-    found = read_whole_file(f"/zones/{name}", lambda _: _SOA.encode())
-    assert found.apex == found.named == from_text("shop.test.")
-    assert not found.problems
+    zone_file = read_whole_file(f"/zones/{name}", lambda _: _SOA.encode())
+    assert zone_file.apex == zone_file.named == from_text("shop.test.")
+    assert not zone_file.problems
 
 
 def test_a_file_that_cannot_be_read_still_has_its_name() -> None:
     def read(_: Path) -> bytes:
         raise ValueError("Permission denied")
 
-    found = read_whole_file("/zones/shop.test.zone", read)
-    assert (found.apex, found.named) == (None, from_text("shop.test."))
-    assert [str(each) for each in found.problems] == [
+    zone_file = read_whole_file("/zones/shop.test.zone", read)
+    assert (zone_file.apex, zone_file.named) == (None, from_text("shop.test."))
+    assert [str(each) for each in zone_file.problems] == [
         "/zones/shop.test.zone:1:1: cannot read the zone file: Permission denied"
     ]
 
@@ -122,15 +122,15 @@ def test_zones_stay_while_their_directory_is_unreadable(
     assert again.files[pattern] == stamp(pattern) != first.files[pattern]
     new = load(path, tolerant=True)
     assert not packed_zones(new.config.zones)
-    told = [str(each) for each in new.problems if "zone_files" in str(each)]
-    assert len(told) == 1
-    assert told[0].endswith(f"zone_files: {path.parent} cannot be read: {why}")
+    messages = [str(each) for each in new.problems if "zone_files" in str(each)]
+    assert len(messages) == 1
+    assert messages[0].endswith(f"zone_files: {path.parent} cannot be read: {why}")
 
 
 def test_a_directory_is_no_pattern(path: Path) -> None:
     path.write_text(OF_FILES.replace('"*.zone"', '"."'))
-    told = [str(each) for each in load(path, tolerant=True).problems]
-    (problem,) = (each for each in told if "zone_files" in each)
+    messages = [str(each) for each in load(path, tolerant=True).problems]
+    (problem,) = (each for each in messages if "zone_files" in each)
     assert problem.endswith(f"{path.parent} is a directory: name its files, as in {path.parent}/*")
 
 
@@ -148,12 +148,12 @@ def test_changed_files_are_read_alone(path: Path) -> None:
     plain.write_text(_SOA + more)
     first = load(path)
     plain.write_text(f"{_SOA}{more}www 60 A 192.0.2.7\n")
-    found = read_changed([str(plain)], first.cache, Reader())
+    changes = read_changed([str(plain)], first.cache, Reader())
     again = load(path)
-    assert found is not None
-    assert found.zones == {from_text("plain.test."): _octets(again, "plain.test.")}
-    assert found.stamps.items() <= again.files.items()
-    assert found.sha256 == again.config.sha256 != first.config.sha256
+    assert changes is not None
+    assert changes.zones == {from_text("plain.test."): _octets(again, "plain.test.")}
+    assert changes.stamps.items() <= again.files.items()
+    assert changes.sha256 == again.config.sha256 != first.config.sha256
     # A changed zone name, a syntax error and a deleted file each require a full reload.
     for text in (_SOA.replace("@", "other.test."), "www 60 A x\n", None):
         plain.unlink() if text is None else plain.write_text(text + more)
@@ -182,11 +182,11 @@ def test_of_two_files_for_a_zone_the_active_one_stays(path: Path) -> None:
         (zones / name).write_text(text)
     first = load(path, tolerant=True)
     assert first.cache.earlier.apexes == {str(zones / "shop.test.db"): from_text("shop.test")}
-    told = [each.message.partition(" in /")[0] for each in (*first.problems, *first.advice)]
-    assert "the zone shop.test is already defined" in told
+    messages = [each.message.partition(" in /")[0] for each in (*first.problems, *first.advice)]
+    assert "the zone shop.test is already defined" in messages
     assert any(
         each.startswith("these files are not customer zones, so they are left out:")
-        for each in told
+        for each in messages
     )
     # A new duplicate does not displace the active file, even if its name sorts first.
     (zones / "a").write_text(text)
@@ -196,9 +196,9 @@ def test_of_two_files_for_a_zone_the_active_one_stays(path: Path) -> None:
 
 def test_data_missing_from_a_file_is_reported() -> None:
     text = f"{_SOA}@ 60 ALIAS www.panel.test.\n".encode()
-    found = read_whole_file("zones/shop.test.v2", lambda _: text)
-    assert found.bare == (from_text("shop.test.v2"),)
-    assert [str(each)[:58] for each in found.problems] == [
+    zone_file = read_whole_file("zones/shop.test.v2", lambda _: text)
+    assert zone_file.bare == (from_text("shop.test.v2"),)
+    assert [str(each)[:58] for each in zone_file.problems] == [
         "zones/shop.test.v2:1:1: warning: the file does not name it",
         "zones/shop.test.v2:2:1: warning: ALIAS at shop.test.v2. is",
     ]

@@ -19,9 +19,9 @@ def test_a_file_is_read_with_its_includes(tmp_path: Path) -> None:
     (tmp_path / "more" / "hosts").write_text("www 60 IN A 192.0.2.1\n$INCLUDE others\n")
     (tmp_path / "more" / "others").write_text("mx 60 IN A 192.0.2.2\n")
     (tmp_path / "zone").write_text(f"{START}$INCLUDE more/hosts\n")
-    found = read_zone_file(tmp_path / "zone", APEX)
-    assert found.problems == []
-    rdatas = {entry.owner: entry.rrset.rdatas for entry in found.rrsets}
+    zone_file = read_zone_file(tmp_path / "zone", APEX)
+    assert zone_file.problems == []
+    rdatas = {entry.owner: entry.rrset.rdatas for entry in zone_file.rrsets}
     assert rdatas[from_text("www.test.")] == (b"\xc0\0\2\1",)
     assert rdatas[from_text("mx.test.")] == (b"\xc0\0\2\2",)
 
@@ -32,10 +32,10 @@ def test_only_files_below_its_directory_are_included(tmp_path: Path) -> None:
     (tmp_path / "zones" / "link").symlink_to(tmp_path / "secret")
     for name in ("../secret", str(tmp_path / "secret"), "link"):
         (tmp_path / "zones" / "zone").write_text(f"{START}$INCLUDE {name}\n")
-        found = read_zone_file(tmp_path / "zones" / "zone", APEX)
-        (problem,) = found.problems
+        zone_file = read_zone_file(tmp_path / "zones" / "zone", APEX)
+        (problem,) = zone_file.problems
         assert "only files there are included" in problem.message
-        assert from_text("www.test.") not in {entry.owner for entry in found.rrsets}
+        assert from_text("www.test.") not in {entry.owner for entry in zone_file.rrsets}
 
 
 def test_unreadable_includes_are_named(tmp_path: Path) -> None:
@@ -50,9 +50,9 @@ def test_a_copied_file_includes_by_the_paths_of_its_server(tmp_path: Path) -> No
     (tmp_path / "common" / "hosts").write_text("www 60 IN A 192.0.2.1\n")
     for name in ("/var/named/common/hosts", "common/hosts", "zones/common/hosts"):
         (tmp_path / "zone").write_text(f"{START}$INCLUDE {name}\n")
-        found = read_zone_file(tmp_path / "zone", APEX)
-        assert found.problems == []
-        assert from_text("www.test.") in {entry.owner for entry in found.rrsets}
+        zone_file = read_zone_file(tmp_path / "zone", APEX)
+        assert zone_file.problems == []
+        assert from_text("www.test.") in {entry.owner for entry in zone_file.rrsets}
 
 
 def test_a_file_that_others_include_is_no_zone(tmp_path: Path) -> None:
@@ -64,7 +64,7 @@ def test_a_file_that_others_include_is_no_zone(tmp_path: Path) -> None:
     (tmp_path / "zones" / "head.inc").write_text(START)
     (tmp_path / "zones" / "shop.test").write_text("$INCLUDE head.inc\n$INCLUDE hosts.inc\n")
     before = load(path)
-    for found in (before, load(path, cache=before.cache)):
-        assert [to_text(apex) for apex, _ in found.config.whole_zones()] == ["shop.test."]
-        assert "head.inc" in "".join(map(str, found.problems))
-        assert found.broken_zones == {}
+    for loaded in (before, load(path, cache=before.cache)):
+        assert [to_text(apex) for apex, _ in loaded.config.whole_zones()] == ["shop.test."]
+        assert "head.inc" in "".join(map(str, loaded.problems))
+        assert loaded.broken_zones == {}

@@ -30,24 +30,24 @@ def source(text):
     return contents(f"@ MX 10 mail.provider.test.\n{text}", "shop.test")
 
 
-def policy_of(made):
-    return [made.rrsets.get(owner) for owner in OWNERS]
+def policy_of(combined):
+    return [combined.rrsets.get(owner) for owner in OWNERS]
 
 
 def zone(text, profile, parts=DEFAULT):
     own = source(text)
-    made = overlaid(own.rrsets, own.soa, profile, parts)
-    return Zone(APEX, made.contents, HostedZoneInfo("p", "shop.test", made.covered))
+    combined = overlaid(own.rrsets, own.soa, profile, parts)
+    return Zone(APEX, combined.contents, HostedZoneInfo("p", "shop.test", combined.covered))
 
 
 @pytest.mark.parametrize("profile", [WITH_POLICY, BY_HAND])
 @pytest.mark.parametrize("text", ["", *OWN_POLICIES])
 def test_an_own_policy_is_replaced_whole(text, profile):
-    made = zone(text, profile)
-    assert policy_of(made.contents) == policy_of(profile)
+    combined = zone(text, profile)
+    assert policy_of(combined.contents) == policy_of(profile)
     assert policy_of(remaining(source(text).rrsets, profile, DEFAULT)) == policy_of(profile)
     own = {(owner, rrtype) for owner in OWNERS for rrtype in source(text).rrsets.get(owner, ())}
-    assert own <= made.whole.replaced.keys()
+    assert own <= combined.whole.replaced.keys()
 
 
 @pytest.mark.parametrize("parts", [("records",), ("records", "mx-below"), ("mx",)])

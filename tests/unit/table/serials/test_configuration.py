@@ -25,7 +25,7 @@ OWN, SHOP, CUSTOMER = map(from_text, ("example.com", "shop.test", "customer.test
 NOTHING = Membership()
 
 
-def made(serial: int = 7, text: str = CONFIGURATION) -> Config:
+def with_hosted_zone(serial: int = 7, text: str = CONFIGURATION) -> Config:
     """Return a configuration with zone transfers enabled and one hosted zone."""
     config = configure(
         text.replace("\ndomains:\n", FILES), {"shop.test.zone": WHOLE.format(serial)}
@@ -40,22 +40,22 @@ def serials(config: Config) -> list[int]:
 
 
 def test_without_a_state_everything_of_ours_is_new() -> None:
-    config = continued(made(), {}, {}, NOTHING, NOW, in_doubt=False)
+    config = continued(with_hosted_zone(), {}, {}, NOTHING, NOW, in_doubt=False)
     assert serials(config) == [NOW, 7, NOW]
     # Without zone transfers, the zones keep the serials that they got from their files.
-    alone = replace(made(), transfers=None)
+    alone = replace(with_hosted_zone(), transfers=None)
     assert serials(continued(alone, {}, {}, NOTHING, NOW, in_doubt=False)) == serials(alone)
 
 
 def test_a_start_continues_the_served_serials() -> None:
-    config = made()
+    config = with_hosted_zone()
     zones = {
         name: SerialState(serial, digest(config.zones[from_text(name)].contents))
         for name, serial in (("example.com.", 100), ("shop.test.", 9))
     }
     profiles = {"default": SerialState(200, digest(config.profiles["default"].contents))}
-    found = continued(config, zones, profiles, NOTHING, NOW, in_doubt=False)
-    assert serials(found) == [100, 9, 200]
+    result = continued(config, zones, profiles, NOTHING, NOW, in_doubt=False)
+    assert serials(result) == [100, 9, 200]
     copied = continued(config, zones, profiles, NOTHING, NOW, in_doubt=True)
     assert serials(copied) == [NOW, NOW, NOW]
     moved = Membership(zones={SHOP: 300, OWN: 50}, profiles={"default": 300})
@@ -67,10 +67,10 @@ def test_a_start_continues_the_served_serials() -> None:
 
 
 def test_a_name_that_moved_to_another_owner_gets_a_newer_serial() -> None:
-    config = continued(made(), {}, {}, NOTHING, NOW, in_doubt=False)
+    config = continued(with_hosted_zone(), {}, {}, NOTHING, NOW, in_doubt=False)
     served = make_snapshot(config, {})
     assert renumbered(config, served, NOTHING, NOW + 5).zones is config.zones
-    again = renumbered(made(), served, NOTHING, NOW + 5)
+    again = renumbered(with_hosted_zone(), served, NOTHING, NOW + 5)
     assert serials(again) == [NOW, 7, NOW]
     assert again.zones[OWN] is config.zones[OWN]
     # An equal hosted zone keeps its object, even if its file has an older serial.
@@ -82,18 +82,20 @@ def test_a_name_that_moved_to_another_owner_gets_a_newer_serial() -> None:
     assert SHOP not in renumbered(configure(CONFIGURATION), served, NOTHING, NOW + 5).zones
     # The serial also stays if the hosted zone was served unpacked, as it is while it is signed.
     signed = replace(served, zones={apex: config.zones[apex] for apex in (OWN, SHOP)})
-    assert serials(renumbered(made(), signed, NOTHING, NOW + 5)) == [NOW, 7, NOW]
+    assert serials(renumbered(with_hosted_zone(), signed, NOTHING, NOW + 5)) == [NOW, 7, NOW]
     lasts = Membership(zones={SHOP: 2026122301, OWN: NOW + 1}, profiles={"default": NOW + 2})
-    own, whole, listed = serials(renumbered(made(), served, lasts, NOW + 5))
+    own, whole, listed = serials(renumbered(with_hosted_zone(), served, lasts, NOW + 5))
     assert (own, listed) == (NOW + 5, NOW + 5)
     assert is_newer(whole, 2026122301)
-    more = made(8, CONFIGURATION.replace("deep", "deeper").replace("value: below", "value: new"))
+    more = with_hosted_zone(
+        8, CONFIGURATION.replace("deep", "deeper").replace("value: below", "value: new")
+    )
     assert serials(renumbered(more, served, NOTHING, NOW + 9)) == [NOW + 9, 8, NOW + 9]
     # If nothing was served before, all zones but the hosted one get the current time as their
     # serial.
     nobody = Snapshot({}, {}, {}, {})
-    assert serials(renumbered(made(), nobody, NOTHING, NOW)) == [NOW, 7, NOW]
-    same = replace(made(), zones={**config.zones}, profiles=config.profiles)
+    assert serials(renumbered(with_hosted_zone(), nobody, NOTHING, NOW)) == [NOW, 7, NOW]
+    same = replace(with_hosted_zone(), zones={**config.zones}, profiles=config.profiles)
     kept = renumbered(same, served, NOTHING, NOW + 9)
     assert kept.zones[OWN] is config.zones[OWN]
     assert kept.profiles["default"] is config.profiles["default"]
@@ -121,7 +123,7 @@ def test_a_name_that_moved_to_another_owner_gets_a_newer_serial() -> None:
     ],
 )
 def test_an_impossible_serial_counts_as_ahead(name: bytes, held: int, *, ahead: bool) -> None:
-    config = continued(made(), {}, {}, NOTHING, NOW, in_doubt=False)
+    config = continued(with_hosted_zone(), {}, {}, NOTHING, NOW, in_doubt=False)
     listing = Listing(Catalog(from_text("catalog.test")), 5)
     snapshot = replace(make_snapshot(config, {}), listing=listing)
     assert is_ahead(snapshot, name, held, NOW + 9) is ahead

@@ -67,9 +67,9 @@ LATER = SIGNED_AT + 30 * DAY
 def given(serial: int, *changes: tuple[str, str]) -> Contents:
     """Return the zone example.com with a serial that is set in the configuration."""
     text = f"    soa: {{serial: {serial}}}\n    hosts:"
-    found = configure(_changed(("    hosts:", text), *changes)).zones[APEX].contents
-    assert found.soa.serial == serial
-    return found
+    changed = configure(_changed(("    hosts:", text), *changes)).zones[APEX].contents
+    assert changed.soa.serial == serial
+    return changed
 
 
 @pytest.mark.parametrize(
@@ -124,8 +124,8 @@ def test_a_given_serial_is_the_lowest_one() -> None:
     ids=["same", "a copy", "changed", "given"],
 )
 def test_a_restart_continues_where_it_was(new: Contents, in_doubt: bool, serial: int) -> None:
-    known = SerialState(100, digest(OLD))
-    assert restored(new, known, NOW, in_doubt=in_doubt).soa.serial == serial
+    saved = SerialState(100, digest(OLD))
+    assert restored(new, saved, NOW, in_doubt=in_doubt).soa.serial == serial
 
 
 # --- Serials after a change of host addresses -------------------------------------------------
@@ -160,9 +160,9 @@ def test_a_host_that_answers_otherwise_moves_its_zone_alone() -> None:
 def test_a_zone_of_which_others_have_another_version_gets_a_newer_serial() -> None:
     zones = served().zones
     serial, now = zones[APEX].contents.soa.serial, 1_900_000_000
-    found = above(zones, {APEX: serial, OTHER: 1, from_text("gone.test"): 1}, now)
-    assert found[APEX].contents.soa.serial == now
-    assert found[OTHER] is zones[OTHER]
+    raised = above(zones, {APEX: serial, OTHER: 1, from_text("gone.test"): 1}, now)
+    assert raised[APEX].contents.soa.serial == now
+    assert raised[OTHER] is zones[OTHER]
 
 
 def test_hosts_that_come_and_go_are_changes_of_contents() -> None:
@@ -179,10 +179,10 @@ def test_the_first_answers_after_a_start_keep_the_serial_of_the_same_addresses()
     assert shown != addresses(zone, served(down="192.0.2.11").answers)
     assert addresses(snapshot.zones[OTHER].contents, snapshot.answers) == ""
     assert addresses(zone, {}) == ""
-    known = {to_text(APEX): SerialState(100, digest(zone), shown)}
+    saved = {to_text(APEX): SerialState(100, digest(zone), shown)}
     now = 1_900_000_000
-    assert resumed(snapshot, known, now, in_doubt=False) is snapshot.zones
-    assert serial_of(snapshot, resumed(snapshot, known, now, in_doubt=True)) == now
+    assert resumed(snapshot, saved, now, in_doubt=False) is snapshot.zones
+    assert serial_of(snapshot, resumed(snapshot, saved, now, in_doubt=True)) == now
     # A new zone keeps its serial, because no secondary has a copy of it yet.
     assert resumed(snapshot, {}, now, in_doubt=False) is snapshot.zones
     other = {to_text(APEX): SerialState(100, digest(zone), "other")}
@@ -193,8 +193,8 @@ def test_the_first_answers_after_a_start_keep_the_serial_of_the_same_addresses()
 
 
 def test_a_new_configuration_never_lowers_a_served_serial() -> None:
-    def zone(found: Contents, serial: int) -> dict[bytes, Zone]:
-        return {APEX: Zone(APEX, with_serial(found, serial))}
+    def zone(zone_contents: Contents, serial: int) -> dict[bytes, Zone]:
+        return {APEX: Zone(APEX, with_serial(zone_contents, serial))}
 
     older, newer = zone(OLD, 5), zone(OLD, 9)
     assert caught_up(older, newer)[APEX] is newer[APEX]
@@ -235,9 +235,9 @@ def test_a_key_that_was_copied_here_is_a_change_whatever_its_times_are() -> None
     assert resigned(other, None, serial + 50) is other.zones
     zone = now.zones[APEX].contents
     kept = partial(SerialState, serial, digest(zone), addresses(zone, now.answers), 0)
-    known = {to_text(APEX): kept(signing(now.signed[APEX], APEX))}
-    assert resumed(now, known, serial + 50, in_doubt=False) is now.zones
-    assert serial_of(other, resumed(other, known, serial + 50, in_doubt=False)) == serial + 50
+    saved = {to_text(APEX): kept(signing(now.signed[APEX], APEX))}
+    assert resumed(now, saved, serial + 50, in_doubt=False) is now.zones
+    assert serial_of(other, resumed(other, saved, serial + 50, in_doubt=False)) == serial + 50
     unsigned = replace(served(), zones=now.zones)
     assert serial_of(unsigned, resigned(unsigned, now, serial + 50)) == serial + 50
 
@@ -252,8 +252,8 @@ def test_the_domains_of_a_profile_get_a_newer_serial_with_other_keys() -> None:
     ]
     # A new key's own timestamps already raise the serial, so the profile is not reported.
     new = replace(USED, publish=LATER, activate=LATER)
-    found = signed(served(), unsigned=["wild"], timing=new, now=LATER)
-    assert list(with_other_keys(found, now)) == []
+    resigned = signed(served(), unsigned=["wild"], timing=new, now=LATER)
+    assert list(with_other_keys(resigned, now)) == []
     assert list(with_other_keys(served(), now)) == ["default"]
     assert list(with_other_keys(now, replace(served(), profiles={}))) == []
 
@@ -270,8 +270,8 @@ def test_a_zone_that_is_back_keeps_its_serial() -> None:
     assert renewed(contents(serial=100), expired, NOW).soa.serial == 100
     assert renewed(contents(serial=200), expired, NOW).soa.serial == 200
     assert renewed(contents(serial=99), expired, NOW).soa.serial == NOW
-    known = SerialState(100, digest(whole))
-    assert restored(waiting, known, 5000, in_doubt=True).soa.serial == 100
+    saved = SerialState(100, digest(whole))
+    assert restored(waiting, saved, 5000, in_doubt=True).soa.serial == 100
 
 
 def test_a_packed_zone_is_numbered_like_any_other() -> None:
