@@ -23,7 +23,7 @@ cdef enum:
     MAX_TTL = 0x7FFFFFFF
     # Size limits for one file: its parsed names and RDATA, and the packed zone.
     BUFFER_OCTETS = 1 << 18
-    BUFFER_OCTETS = 1 << 18
+    OUTPUT_OCTETS = 1 << 18
     TYPE_A = 1
     TYPE_NS = 2
     TYPE_CNAME = 5
@@ -111,8 +111,8 @@ cdef int name_count
 cdef set_t sets[MAX_RECORDS + MAX_NAMES]
 cdef int set_count
 cdef int order[MAX_NAMES]
-cdef uint8_t zone_octets[BUFFER_OCTETS]
-cdef uint8_t rest_octets[BUFFER_OCTETS]
+cdef uint8_t zone_octets[OUTPUT_OCTETS]
+cdef uint8_t rest_octets[OUTPUT_OCTETS]
 
 
 def pack_plain(

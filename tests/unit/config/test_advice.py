@@ -123,7 +123,7 @@ def test_addresses_left_from_an_example_are_reported_among_real_ones(tmp_path: P
 
 
 @pytest.mark.parametrize(
-    ("text", "told"),
+    ("text", "is_reported"),
     [
         ("v=spf1 mx -all", True),
         ("v=spf1 a +mx:example.com ~all", True),

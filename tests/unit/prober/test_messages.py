@@ -99,7 +99,7 @@ async def test_a_length_out_of_bounds_ends_the_channel() -> None:
 
 
 @pytest.mark.parametrize(
-    "made", [print, io.BytesIO, TARGET.key.__class__.__mro__[1], struct.Struct]
+    "forbidden", [print, io.BytesIO, TARGET.key.__class__.__mro__[1], struct.Struct]
 )
 def test_nothing_is_made_but_messages(forbidden: Any) -> None:
     # Forge a pickle, as an attacker who controls the checker process could.

@@ -105,9 +105,9 @@ cdef inline uint32_t name_octets(const uint8_t *name) noexcept nogil:
 
 
 cdef inline buffer_t buffer_in(uint8_t *octets) noexcept nogil:
-    """Return an empty output buffer over `octets`, which must hold `BUFFER_OCTETS` bytes."""
+    """Return an empty output buffer over `octets`, which must hold `OUTPUT_OCTETS` bytes."""
     cdef buffer_t output
-    output.octets, output.size, output.capacity, output.is_full = octets, 0, BUFFER_OCTETS, False
+    output.octets, output.size, output.capacity, output.is_full = octets, 0, OUTPUT_OCTETS, False
     return output
 
 

@@ -80,7 +80,7 @@ async def test_records_missing_on_a_peer_are_described(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize(
-    ("before", "after", "name", "told"),
+    ("before", "after", "name", "wanted"),
     [
         ("role: primary", "ttl: 77, role: primary", "mx1", ("TTL 60", "TTL 77")),
         # The SOA's EXPIRE is ignored: it matters only to secondaries, and differs between releases.
