@@ -13,6 +13,7 @@ from rrdns.config.files.reading import Reader, Stamp
 from rrdns.config.lists.shrinking import HeldBackList, why_held_back
 from rrdns.config.sources import SourceFile
 from rrdns.dns.client.own_addresses import ONLY_THIS_ONE, is_this_one
+from rrdns.features.alerts.model import ALERTS
 from rrdns.features.alerts.url_files import file_problems
 from rrdns.features.audit.cli_domains import about_files
 from rrdns.features.dnssec.cli_key_check import about_keys
@@ -158,7 +159,7 @@ def _about_others(path: str, config: Config) -> Iterator[Problem]:
 
 
 def _about_url_files(path: str, config: Config) -> Iterator[Problem]:
-    for text in file_problems(config.alerts):
+    for text in file_problems(ALERTS.of(config)):
         yield Problem(path, 1, 1, "alerts", text, Severity.WARNING)
 
 

@@ -8,6 +8,8 @@ from collections.abc import Iterable, Iterator
 from pathlib import Path
 
 from rrdns.cli.systemd import runs_the_server
+from rrdns.features.alerts.model import ALERTS
+from rrdns.features.cluster.model import CLUSTER
 from rrdns.features.domain_sources.fetcher import Kind
 from rrdns.model.errors import Problem, Severity
 from rrdns.model.settings import Config
@@ -23,11 +25,12 @@ def read_later(config: Config) -> list[str]:
         if isinstance(source.origin, Kind)
         for file in source.origin.files
     ]
-    files += [each for each in config.alerts.command[:1] if "/" in each]
-    if config.cluster is not None:
-        etcd = config.cluster.etcd
+    alerts, cluster = ALERTS.of(config), CLUSTER.of(config)
+    files += [each for each in alerts.command[:1] if "/" in each]
+    if cluster is not None:
+        etcd = cluster.etcd
         files += filter(None, (etcd.ca, etcd.certificate, etcd.key, etcd.password_file))
-    return [*files, *config.alerts.secret_files]
+    return [*files, *alerts.secret_files]
 
 
 def missing(path: str, files: Iterable[str]) -> Iterator[Problem]:

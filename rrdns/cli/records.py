@@ -10,6 +10,7 @@ from rrdns.config.files.loader import load
 from rrdns.config.lists.websites import websites
 from rrdns.features.audit.cli_domains import profile_elsewhere
 from rrdns.features.audit.expected import exchanges_of, exchanges_of_hosts
+from rrdns.features.mta_sts.model import POLICIES
 from rrdns.model.default_profile import default_profile
 from rrdns.model.errors import RrdnsError
 from rrdns.model.names import Name, from_text, to_text
@@ -70,7 +71,7 @@ def records(
     profile = _profile_for(path, config, domain, profile_name)
     name = domain or PLACEHOLDER
     if is_policy:
-        policy = None if profile is None else config.mta_sts.get(profile.name)
+        policy = None if profile is None else POLICIES.of(config).get(profile.name)
         if policy is None:
             raise RrdnsError(f"{to_text(name)} has no MTA-STS policy: add `mta_sts` to its profile")
         aliases = [

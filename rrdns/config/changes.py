@@ -4,6 +4,11 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import fields, replace
 from typing import Any, TypeVar
 
+from rrdns.features.alerts.model import ALERTS
+from rrdns.features.audit.model import AUDIT
+from rrdns.features.cluster.model import CLUSTER
+from rrdns.features.delegation.model import MONITOR
+from rrdns.features.mta_sts.model import POLICIES
 from rrdns.features.secondaries.model import Transfers
 from rrdns.model.abridged import abridged
 from rrdns.model.domain_changes import differences
@@ -63,10 +68,10 @@ def _changes(old: Config, new: Config, has_lost_its_key: Callable[[Name], bool])
     for section, keys in _changed_keys(old, new):
         if keys:
             yield f"{section}: {', '.join(keys)} changed"
-    if (old.cluster is None) != (new.cluster is None):
-        yield f"cluster: {'added' if old.cluster is None else 'removed'}"
-    yield from _describe("mta_sts of profiles", old.mta_sts, new.mta_sts)
-    if old.monitor_delegation != new.monitor_delegation:
+    if (CLUSTER.of(old) is None) != (CLUSTER.of(new) is None):
+        yield f"cluster: {'added' if CLUSTER.of(old) is None else 'removed'}"
+    yield from _describe("mta_sts of profiles", POLICIES.of(old), POLICIES.of(new))
+    if MONITOR.of(old) != MONITOR.of(new):
         yield "monitor_delegation: changed"
     if old.other_servers != new.other_servers:
         yield "peers: servers changed"
@@ -90,15 +95,11 @@ def _changed_keys(old: Config, new: Config) -> Iterator[tuple[str, list[str]]]:
     incoming = _different(old.intake, new.intake)
     yield "transfers", [key for key in (*outgoing, *incoming) if key not in ("acme", "feeds")]
     yield "acme", ["key"] if "acme" in outgoing else []
-    yield "audit", [*_different(old.audit, new.audit)]
-    if old.cluster is not None and new.cluster is not None:
-        # Skip the cluster's field `sends_alerts`: it is derived from `alerts`, which is reported
-        # below.
-        yield (
-            "cluster",
-            [key for key in _different(old.cluster, new.cluster) if key != "sends_alerts"],
-        )
-    yield "alerts", [*_different(old.alerts, new.alerts)]
+    yield "audit", [*_different(AUDIT.of(old), AUDIT.of(new))]
+    if (before := CLUSTER.of(old)) and (after := CLUSTER.of(new)):
+        # Skip `sends_alerts`: it is derived from `alerts`, which is reported below.
+        yield "cluster", [key for key in _different(before, after) if key != "sends_alerts"]
+    yield "alerts", [*_different(ALERTS.of(old), ALERTS.of(new))]
 
 
 def _different(old: Any, new: Any) -> Iterator[str]:

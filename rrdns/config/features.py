@@ -12,16 +12,21 @@ from rrdns.config.report import Report
 from rrdns.config.schema import RootModel
 from rrdns.config.sources import SourceFile
 from rrdns.config.zones import BuiltContents
-from rrdns.features.alerts.model import AlertSettings
-from rrdns.features.cluster.model import ClusterSettings
+from rrdns.features.alerts.model import ALERTS
+from rrdns.features.audit.model import AUDIT
+from rrdns.features.audit.schema import audit_settings
+from rrdns.features.cluster.model import CLUSTER
 from rrdns.features.dane.schema import CertificateFile, KeyDigest
+from rrdns.features.delegation.model import MONITOR
+from rrdns.features.delegation.schema import monitor_settings
 from rrdns.features.dnssec.model import DnssecSettings
-from rrdns.features.mta_sts.model import MtaSts
+from rrdns.features.mta_sts.model import POLICIES, MtaSts
 from rrdns.features.primaries.model import PrimarySettings
 from rrdns.features.secondaries.model import Transfers, TsigKey
 from rrdns.features.whole_zones.model import FindFiles, HostedZones, PreviousLoad
 from rrdns.model.errors import Problem
 from rrdns.model.names import Name
+from rrdns.model.settings import Config
 from rrdns.model.sources import Source
 from rrdns.model.zones import Profile
 
@@ -29,28 +34,31 @@ from rrdns.model.zones import Profile
 _TsigKeys = Mapping[str, TsigKey | None]
 
 
-def read_alerts(
-    report: Report, root: RootModel, config_path: str, world: ServedNames
-) -> AlertSettings:
-    """Return the settings of the section `alerts`."""
-    if "alerts" not in root.model_fields_set:
-        return AlertSettings()
-    from rrdns.features.alerts.config import alert_settings
+def read_sections(
+    report: Report,
+    root: RootModel,
+    config_path: str,
+    world: ServedNames,
+    policies: Mapping[str, MtaSts],
+) -> dict[str, object]:
+    """Return `Config.sections`; `policies` is the result of `read_mta_sts`."""
+    alerts, cluster = ALERTS.default, CLUSTER.default
+    if "alerts" in root.model_fields_set:
+        from rrdns.features.alerts.config import alert_settings
 
-    return alert_settings(report, root.alerts, config_path, world)
+        alerts = alert_settings(report, root.alerts, config_path, world)
+    if root.cluster is not None:
+        from rrdns.features.cluster.config import cluster_settings
 
-
-def read_cluster(
-    report: Report, root: RootModel, config_path: str, alerts: AlertSettings
-) -> ClusterSettings | None:
-    """Return the settings of the section `cluster`, or None if there is no such section."""
-    if root.cluster is None:
-        return None
-    from rrdns.features.cluster.config import cluster_settings
-
-    return cluster_settings(
-        report, root.cluster, config_path, sends_alerts=alerts != AlertSettings()
-    )
+        sends_alerts = alerts != ALERTS.default
+        cluster = cluster_settings(report, root.cluster, config_path, sends_alerts=sends_alerts)
+    return {
+        ALERTS.key: alerts,
+        AUDIT.key: audit_settings(root.audit, posixpath.dirname(config_path)),
+        CLUSTER.key: cluster,
+        MONITOR.key: monitor_settings(root.monitor_delegation),
+        POLICIES.key: policies,
+    }
 
 
 def read_peer_secret(
@@ -88,6 +96,15 @@ def read_mta_sts(
     from rrdns.features.mta_sts.config import announce
 
     return announce(report, root.profiles, profiles, zones)
+
+
+def lost_mta_sts_names(old: Config, new: Config) -> list[str]:
+    """Return a warning for each profile whose MTA-STS names a reload removes."""
+    if not POLICIES.of(old):
+        return []
+    from rrdns.features.mta_sts.config import lost_names
+
+    return list(lost_names(old, new))
 
 
 def read_domain_sources(report: Report, root: RootModel, directory: str) -> tuple[Source, ...]:

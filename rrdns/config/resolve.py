@@ -26,9 +26,7 @@ from rrdns.config.server_names import name_targets
 from rrdns.config.sources import SourceFile
 from rrdns.config.validation import ValidatedConfig
 from rrdns.config.zones import BuiltContents, ZoneFile, ZoneFileParser, ZoneMaker
-from rrdns.features.audit.schema import audit_settings
 from rrdns.features.dane.schema import CertificateFile, KeyDigest
-from rrdns.features.delegation.schema import monitor_settings
 from rrdns.features.whole_zones.model import FindFiles, PreviousLoad
 from rrdns.model.domains import DomainMap
 from rrdns.model.errors import Problem
@@ -155,7 +153,6 @@ def resolve(checked: ValidatedConfig, inputs: Inputs) -> ResolveResult:
     if transfers is not None and transfers.secondaries:
         features.lint_signature_lifetime(report, dnssec, (*zones.values(), *profiles), signed)
     named, zoned = name_targets(nodes, {apex: Zone(apex, each) for apex, each in own.items()})
-    alerts = features.read_alerts(report, root, inputs.path, world)
     config = Config(
         path=inputs.path,
         sha256=inputs.sha256,
@@ -167,18 +164,14 @@ def resolve(checked: ValidatedConfig, inputs: Inputs) -> ResolveResult:
         zones=ZoneMap({**zoned, **whole.zones.own}, whole.zones.packed),
         profiles=profiles_by_name,
         domains=read.domains,
-        audit=audit_settings(root.audit, directory),
-        monitor_delegation=monitor_settings(root.monitor_delegation),
         dnssec=dnssec,
         signed=frozenset(signed).union(whole.zones.own),
         sources=SourceSettings(root.sources.max_shrink, root.sources.keep, sources),
         transfers=transfers,
-        mta_sts=mta_sts,
         intake=intake,
-        cluster=features.read_cluster(report, root, inputs.path, alerts),
-        alerts=alerts,
         other_servers=tuple(dict.fromkeys((*root.peers.servers, *root.other_servers))),
         peer_secret=features.read_peer_secret(report, root, inputs.files),
+        sections=features.read_sections(report, root, inputs.path, world, mta_sts),
     )
     lenient = None if report.failed else config
     advice = () if report.failed else advise(checked.document, root, nodes, _hosts(zones), config)

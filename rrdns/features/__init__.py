@@ -1,22 +1,6 @@
-"""The table of optional features: configuration key -> package.
+"""The optional features, one package each; `table.py` lists them."""
 
-To add a feature, add a package here and a row to `FEATURES`. The core finds the feature's modules
-by their names:
-
-- `service.py` is imported when a start or a reload first meets the feature's key. Its function
-  `create(context)` returns the feature's `Component` (see `rrdns.service.component`). A feature
-  without that function has no component, and the core calls it through hooks only.
-- `model.py` has plain values. The core may import it directly.
-- `web.py` formats the status keys, metrics and routes that exist even if the feature is unused.
-"""
-
-from collections.abc import Callable
-from importlib import import_module
-from types import ModuleType
-from typing import TYPE_CHECKING, Generic, NamedTuple, TypeVar
-
-if TYPE_CHECKING:
-    from rrdns.model.settings import Config
+from typing import Generic, Protocol, TypeVar
 
 ComponentType = TypeVar("ComponentType")
 
@@ -30,65 +14,11 @@ class Handle(str, Generic[ComponentType]):
     __slots__ = ()
 
 
-class Feature(NamedTuple):
-    """One row of the table of optional features.
+class Components(Protocol):
+    """The components of the features that a server has loaded."""
 
-    - `key` is the configuration key that turns the feature on.
-    - `is_used` returns whether a Config has that key.
-    - `entry` is the module that a server imports for the feature.
-    - `starts_early` starts the feature's component before DNS queries are served.
-    - `state_file` names a file of the state directory. If that file exists, startup loads the
-      feature even without its key, so that the file is checked and updated.
-    """
+    def get(self, handle: Handle[ComponentType]) -> ComponentType | None:
+        """Return a feature's component, or None if the feature was never used."""
 
-    key: str
-    package: str
-    is_used: Callable[["Config"], bool]
-    entry: str = "service"
-    starts_early: bool = False
-    state_file: str | None = None
-
-    def module(self, name: str) -> ModuleType:
-        """Import a module of the feature's package. This reads files, so it can block."""
-        return import_module(f"{__name__}.{self.package}.{name}")
-
-
-def _has_alerts(config: "Config") -> bool:
-    return config.alerts != type(config.alerts)()
-
-
-def _has_acme_key(config: "Config") -> bool:
-    return config.transfers is not None and config.transfers.acme is not None
-
-
-def _receives_notify(config: "Config") -> bool:
-    # The feature `primaries` is also loaded if only `transfers` is set, because it logs NOTIFY
-    # messages that have a wrong TSIG key.
-    return bool(config.intake.feeds) or config.transfers is not None
-
-
-def _has_tlsa(config: "Config") -> bool:
-    return any(host.tlsa for host in config.hosts())
-
-
-# Components start in this order, so a feature comes after the features that it uses.
-FEATURES = (
-    Feature("dnssec", "dnssec", lambda config: bool(config.signed),
-            entry="component", starts_early=True, state_file="dnssec.json"),
-    Feature("zones.*.hosts.*.tlsa", "dane", _has_tlsa, starts_early=True, state_file="tlsa.json"),
-    Feature("cluster", "cluster", lambda config: config.cluster is not None, starts_early=True),
-    Feature("transfers", "secondaries", lambda config: config.transfers is not None),
-    Feature("acme", "acme", _has_acme_key),
-    Feature("domains.*.primaries", "primaries", _receives_notify),
-    Feature("domains.*.zone_files", "whole_zones", lambda config: any(config.whole_zones()),
-            state_file="zone-files.sqlite"),
-    Feature("audit", "audit", lambda config: config.audit.resolver is not None),
-    Feature("peers", "peers", lambda config: bool(config.other_servers or config.peer_secret),
-            state_file="others.json"),
-    Feature("monitor_delegation", "delegation",
-            lambda config: config.monitor_delegation is not None),
-    Feature("alerts", "alerts", _has_alerts),
-    Feature("domains.*", "domain_sources", lambda config: bool(config.sources.others),
-            entry="polling"),
-    Feature("profiles.*.mta_sts", "mta_sts", lambda config: bool(config.mta_sts), entry="config"),
-)  # fmt: skip
+    async def require(self, handle: Handle[ComponentType]) -> ComponentType:
+        """Return a feature's component, loading it if necessary; only on the main event loop."""

@@ -8,13 +8,9 @@ import ipaddress
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from functools import cached_property
+from typing import Generic, TypeVar, cast
 
-from rrdns.features.alerts.model import AlertSettings
-from rrdns.features.audit.model import AuditSettings
-from rrdns.features.cluster.model import ClusterSettings
-from rrdns.features.delegation.model import MonitorSettings
 from rrdns.features.dnssec.model import DnssecSettings
-from rrdns.features.mta_sts.model import MtaSts
 from rrdns.features.primaries.model import PrimarySettings
 from rrdns.features.secondaries.model import Transfers
 from rrdns.model.endpoints import Endpoint, Network
@@ -24,6 +20,8 @@ from rrdns.model.sources import Source
 from rrdns.model.targets import ProbeSettings
 from rrdns.model.zone_map import count_whole, origins, own_zones
 from rrdns.model.zones import Profile, Zone
+
+Settings = TypeVar("Settings")
 
 DEFAULT_CONTROL = "/run/rrdns/control.sock"
 DEFAULT_STATE_DIRECTORY = "/var/lib/rrdns"
@@ -96,6 +94,7 @@ class Config:
     - `other_servers` are the peers that also serve our zones, from the keys `other_servers` and
       `peers.servers`. The list may include this server.
     - `peer_secret` signs requests to the peers.
+    - `sections` holds the settings of the other features, which `Section.of` reads.
     """
 
     path: str
@@ -108,18 +107,14 @@ class Config:
     profiles: Mapping[str, Profile]
     domains: Mapping[Name, Profile]
     probe_defaults: ProbeSettings = field(default_factory=ProbeSettings)
-    audit: AuditSettings = field(default_factory=AuditSettings)
     dnssec: DnssecSettings = field(default_factory=DnssecSettings)
     signed: frozenset[Name | str] = frozenset()
     sources: SourceSettings = SourceSettings()
     transfers: Transfers | None = None
     intake: PrimarySettings = field(default_factory=PrimarySettings)
-    cluster: ClusterSettings | None = None
-    alerts: AlertSettings = field(default_factory=AlertSettings)
     other_servers: tuple[Endpoint, ...] = ()
     peer_secret: bytes | None = field(default=None, repr=False)
-    mta_sts: Mapping[str, MtaSts] = field(default_factory=dict)
-    monitor_delegation: MonitorSettings | None = None
+    sections: Mapping[str, object] = field(default_factory=dict)
 
     def hosts(self) -> Iterator[Host]:
         """Yield the hosts of all zones, in the configuration's order."""
@@ -143,3 +138,15 @@ class Config:
         # A domain list may also name a domain that has a hosted zone: count it once.
         fewer, more = sorted((self.domains, self.zones), key=len)
         return len(self.domains) + count_whole(self.zones) - sum(name in more for name in fewer)
+
+
+@dataclass(frozen=True)
+class Section(Generic[Settings]):
+    """The key and the type of a feature's settings in `Config.sections`."""
+
+    key: str
+    default: Settings
+
+    def of(self, config: Config) -> Settings:
+        """Return the feature's settings in a configuration."""
+        return cast("Settings", config.sections.get(self.key, self.default))

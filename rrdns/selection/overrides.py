@@ -9,7 +9,6 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from fnmatch import fnmatchcase
 
-from rrdns.features.peers.model import PeerStatus
 from rrdns.model.abridged import abridged
 from rrdns.model.errors import RrdnsError
 from rrdns.model.hosts import Selection
@@ -66,16 +65,18 @@ class OverrideResult:
       them.
     - `warnings` has one line for each host that the request left with too few healthy addresses.
     - `not_shared` is the reason why the cluster does not have the change yet.
-    - `unlike` lists the peers whose answers differ from ours.
+    - `is_shared` is true if a cluster passes the change on.
+    - `unlike` has the JSON entry of each peer whose answers differ from ours.
     - `name_servers` lists the servers on which the operator has to repeat the request. It is set
-      only if no peers are compared.
+      only without a cluster or peers.
     """
 
     changes: tuple[Change, ...]
     not_kept: str | None
     warnings: tuple[str, ...]
     not_shared: str | None = None
-    unlike: tuple[PeerStatus, ...] = ()
+    is_shared: bool = False
+    unlike: tuple[Mapping[str, object], ...] = ()
     name_servers: tuple[str, ...] = ()
 
 
@@ -87,14 +88,14 @@ def place_text(place: Place) -> str:
 
 def known_roles(config: Config) -> dict[str, tuple[str, ...]]:
     """Return the roles by node name; a host with directly listed addresses counts as a node."""
-    found = {node.name: tuple(node.roles) for node in config.nodes}
+    by_node = {node.name: tuple(node.roles) for node in config.nodes}
     for host in config.hosts():
         # The first member is enough: a host lists either addresses or nodes, never both.
         for member in host.members[:1]:
             if member.node == to_text(host.name).removesuffix("."):
-                roles = found.get(member.node, ())
-                found[member.node] = tuple(dict.fromkeys((*roles, member.role)))
-    return found
+                roles = by_node.get(member.node, ())
+                by_node[member.node] = tuple(dict.fromkeys((*roles, member.role)))
+    return by_node
 
 
 def indexed_roles(config: Config, index: Index) -> dict[str, tuple[str, ...]]:
@@ -149,11 +150,11 @@ def _without(overrides: Overrides, places: Iterable[Place]) -> dict[Place, Overr
 def _with_overridden(
     roles: Mapping[str, Sequence[str]], overrides: Overrides
 ) -> dict[str, Sequence[str]]:
-    found = dict(roles)
+    matching = dict(roles)
     for node, role in overrides:
         own = () if role is None else (role,)
-        found[node] = tuple(dict.fromkeys((*found.get(node, ()), *own)))
-    return found
+        matching[node] = tuple(dict.fromkeys((*matching.get(node, ()), *own)))
+    return matching
 
 
 # --- Matching node and role patterns ----------------------------------------------------------
@@ -172,9 +173,9 @@ def _matching(pattern: str, roles: Mapping[str, Sequence[str]]) -> list[Place]:
         (node, own) for node in nodes for own in roles[node] if fnmatchcase(own, role)
     ]
     if not places:
-        known = list(dict.fromkeys(own for node in nodes for own in roles[node]))
+        valid_roles = list(dict.fromkeys(own for node in nodes for own in roles[node]))
         whose = nodes[0] if len(nodes) == 1 else f"the nodes that match {name!r}"
-        raise NoSuchNodeError(f"no role of {whose} matches {role!r}: {_hint(role, known)}")
+        raise NoSuchNodeError(f"no role of {whose} matches {role!r}: {_hint(role, valid_roles)}")
     return places
 
 

@@ -7,16 +7,18 @@ from typing import Protocol
 from rrdns.health.state import TargetState
 from rrdns.model.assessment import Assessments
 from rrdns.model.settings import Config
+from rrdns.model.state_files import StateFileProblem
 from rrdns.model.targets import TargetKey
+from rrdns.selection.overrides import OverrideResult
 from rrdns.web.feature_status import FeatureStatus
 
 
 class Component(Protocol):
     """One component of a running server. Only the component itself changes its state.
 
-    A subclass defines only the methods that it needs. All methods except `decide` are called on the
-    main event loop and must not block it. `observe` and `decide` are called only for features;
-    `status` is also called for `PendingRestart`.
+    A subclass defines only the methods that it needs. Unless they say otherwise, methods are called
+    on the main event loop and must not block it. `status` and the methods below it are called only
+    for features, and `status` for `PendingRestart`.
     """
 
     async def start(self, stack: AsyncExitStack) -> None:  # noqa: ARG002 - for subclasses
@@ -40,6 +42,10 @@ class Component(Protocol):
         """Return a line for each fault of this component; any line makes `/healthz` fail."""
         return ()
 
+    def state_files(self) -> Iterable[StateFileProblem]:
+        """Return the problems with state files. Called in any thread."""
+        return ()
+
     def status(self) -> FeatureStatus:
         """Return what the feature adds to the status JSON, the status page and the metrics."""
         return FeatureStatus()
@@ -51,3 +57,7 @@ class Component(Protocol):
     def decide(self, assessments: Assessments) -> Assessments:
         """Return the assessments that count, given this server's own. Called in any thread."""
         return assessments
+
+    async def after_override(self, done: OverrideResult) -> OverrideResult:
+        """Add to the result of an operator's override, which the answers already reflect."""
+        return done

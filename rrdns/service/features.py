@@ -8,7 +8,8 @@ from os.path import lexists
 from pathlib import Path
 from typing import Any, cast
 
-from rrdns.features import FEATURES, ComponentType, Feature, Handle
+from rrdns.features import ComponentType, Handle
+from rrdns.features.table import FEATURES, Feature
 from rrdns.model.settings import Config
 from rrdns.process.threads import run_in_thread
 from rrdns.service.answers import Answers

@@ -11,6 +11,7 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from rrdns.config.changes import changes
+from rrdns.config.features import lost_mta_sts_names
 from rrdns.config.files.loader import LoadResult, Recall, load
 from rrdns.config.files.reading import Reader, Stamp
 from rrdns.config.files.watch import Watcher
@@ -141,7 +142,7 @@ class Reloads(Component):
             errors = _errors(loaded)
             self.state = _taken_over(errors, time.time(), self.state.last_success_at)
             lines = await self._log_changes(before, answered)
-            lost = _lost_mta_sts_names(before, self._publisher.config)
+            lost = lost_mta_sts_names(before, self._publisher.config)
             for line in lost:
                 _log.warning("event=config_problem %s", line)
             return ReloadResult(
@@ -269,14 +270,6 @@ def _key_changes(old: Snapshot, new: Snapshot) -> list[str]:
     from rrdns.features.dnssec.changes import key_changes
 
     return list(key_changes(old.signed, new.signed))
-
-
-def _lost_mta_sts_names(old: Config, new: Config) -> list[str]:
-    if not old.mta_sts:
-        return []
-    from rrdns.features.mta_sts.config import lost_names
-
-    return list(lost_names(old, new))
 
 
 def without_zones(cache: LoadCache) -> LoadCache:

@@ -11,17 +11,13 @@ import signal
 import socket
 import sys
 import time
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 from functools import partial
-from typing import TYPE_CHECKING, Any
 
 from rrdns.config.files.loader import LoadResult
-from rrdns.features import acme, alerts, audit, cluster, dnssec, peers
-from rrdns.features.peers.model import PeerStatus
 from rrdns.model.assessment import Assessments
-from rrdns.model.endpoints import Endpoint
 from rrdns.model.settings import Config
 from rrdns.model.state_files import StateFileProblem
 from rrdns.prober.spawn import CheckerProcess, spawn_checker
@@ -58,10 +54,6 @@ from rrdns.store.lists import ListFiles
 from rrdns.store.overrides import OverrideFile
 from rrdns.store.verdicts import VerdictFile
 from rrdns.web.view import ReloadResult, View
-
-if TYPE_CHECKING:
-    from rrdns.features.audit.web import Audit
-    from rrdns.features.dnssec.web import SignedZones
 
 _log = logging.getLogger("rrdns")
 
@@ -279,53 +271,10 @@ class Service:
         done = await self.operator_overrides.override(request)
         if not done.changes:
             return done
-        member, monitor = self.features.get(cluster.COMPONENT), self.features.get(peers.COMPONENT)
-        is_shared = member is not None and member.cluster is not None and done.not_shared is None
-        if member is not None and is_shared:
-            done = replace(done, warnings=(*done.warnings, *await member.missing()))
-        if monitor is not None:
-            done = await monitor.after(done, is_shared=is_shared)
-        elif not is_shared:
-            done = replace(done, name_servers=name_servers(self.publisher.config))
+        done = replace(done, name_servers=name_servers(self.publisher.config))
+        for feature in self.features.components:
+            done = await feature.after_override(done)
         return done
-
-    async def compare(self, servers: Sequence[Endpoint]) -> Sequence[PeerStatus]:
-        """Compare answers with `servers`, or with the configured peers if none are given."""
-        component = await self.features.require(peers.COMPONENT)
-        return list(await component.compare(servers))
-
-    async def drain(self, body: bytes) -> Mapping[str, Any]:
-        """Start, end or check a drain on all servers; return the report."""
-        component = await self.features.require(peers.COMPONENT)
-        return dict(await component.drains.run(body))
-
-    async def set_texts(self, host: str, texts: list[str], seconds: float) -> dict[str, list[str]]:
-        """Serve ACME challenge TXT records for a host; return the servers that lack them.
-
-        Raises RrdnsError.
-        """
-        component = await self.features.require(acme.COMPONENT)
-        return dict(await component.set_texts(host, texts, seconds))
-
-    async def try_alerts(self) -> Mapping[str, str | None]:
-        """Send a test alert to each receiver; return its error, or None on success."""
-        component = self.features.get(alerts.COMPONENT)
-        return {} if component is None else await component.test()
-
-    @property
-    def audit(self) -> "Audit":
-        """The last audit, and the progress of a running one; any thread may read this."""
-        # Imported late, like the HTTP application that calls this.
-        from rrdns.features.audit.web import Audit
-
-        audits = self.features.get(audit.COMPONENT)
-        return Audit() if audits is None else audits.audit
-
-    @property
-    def signed_zones(self) -> "SignedZones | None":
-        """The backend of the DNSSEC routes; None if the feature is not loaded."""
-        component = self.features.get(dnssec.COMPONENT)
-        return None if component is None else component.rollovers
 
     def troubles(self) -> tuple[str, ...]:
         """Return the server's own faults, which make `/healthz` fail; down nodes are not listed."""
@@ -342,9 +291,7 @@ class Service:
 
     def state_files(self) -> tuple[StateFileProblem, ...]:
         """Return the problems with state files; any thread may call this."""
-        component = self.features.get(dnssec.COMPONENT)
-        keys = () if component is None else component.signing.current.unreadable_keys
-        return (*self._state_directory.problems(), *keys)
+        return tuple(problem for each in self._components() for problem in each.state_files())
 
     def view(self) -> View:
         """Return a snapshot of the server's current state."""

@@ -51,7 +51,7 @@ class StateDirectory(Component):
         self._identity = _identity(directory)
         self._lock.enter_context(held(directory))
 
-    def problems(self) -> tuple[StateFileProblem, ...]:
+    def state_files(self) -> tuple[StateFileProblem, ...]:
         """Return the problems of all files in the directory; any thread may call this."""
         if self.directory is None:
             return ()

@@ -26,7 +26,7 @@ from rrdns.service.publisher import Publisher
 from rrdns.web.sockets import bind_tcp, bind_unix, tcp_endpoint
 
 if TYPE_CHECKING:
-    from rrdns.web.app import Backend
+    from rrdns.web.backend import Backend
     from rrdns.web.connections import Connections
     from rrdns.web.control_api import Control
 
@@ -139,8 +139,9 @@ async def _client(sock: socket.socket) -> None:
 
 
 def _load() -> None:
-    for module in ("service.web_backend", "web.host_header", "web.connections", "web.control_api"):
-        importlib.import_module(f"rrdns.{module}")
+    importlib.import_module("rrdns.service.web_backend")
+    for module in ("app", "host_header", "connections", "control_api"):
+        importlib.import_module(f"rrdns.web.{module}")
 
 
 class Pages(Component):

@@ -4,10 +4,9 @@ import asyncio
 from collections.abc import Callable
 from typing import TypeVar
 
-from rrdns.features.audit.web import Audit
-from rrdns.features.dnssec.web import SignedZones
+from rrdns.features import Components
 from rrdns.model.state_files import StateFileProblem
-from rrdns.web.app import Backend
+from rrdns.web.backend import Backend
 from rrdns.web.domains import DomainBackend
 from rrdns.web.view import View
 
@@ -56,14 +55,9 @@ class PageBackend(Backend):
         return self._backend.domains
 
     @property
-    def audit(self) -> Audit:
-        """The last audit, which is immutable, and the progress of a running one."""
-        return self._backend.audit
-
-    @property
-    def signed_zones(self) -> SignedZones | None:
-        """The backend of the DNSSEC routes, which builds its data for each request."""
-        return self._backend.signed_zones
+    def features(self) -> Components:
+        """The loaded features, which can be looked up in any thread."""
+        return self._backend.features
 
     def _call_on_main_loop(self, question: Callable[[], T], seconds: float) -> T:
         async def answer() -> T:

@@ -5,21 +5,17 @@ in slices and let the event loop do other work in between. `connections.py` read
 """
 
 import asyncio
-import time
-from collections.abc import Iterable
 from functools import cached_property
-from typing import TYPE_CHECKING, Protocol, TypeVar
+from typing import TYPE_CHECKING
 
-from rrdns.features.audit import web as audit_module
-from rrdns.features.dnssec.web import SignedZones, add_routes
-from rrdns.features.mta_sts.web import add_mta_sts_routes
-from rrdns.model.state_files import StateFileProblem
+from rrdns.features.table import permanent_modules
 from rrdns.web import history
 from rrdns.web import status_page as page
-from rrdns.web.domains import DomainBackend, add_domain_routes
+from rrdns.web.backend import Backend, Site
+from rrdns.web.domains import add_domain_routes
 from rrdns.web.explain import explanation
-from rrdns.web.page_cache import KEPT_SECONDS, PageCache
-from rrdns.web.replies import Reply, error_reply, json_reply, text_reply, with_headers
+from rrdns.web.page_cache import KEPT_SECONDS, PageCache, in_turns
+from rrdns.web.replies import Reply, error_reply, json_reply, page_reply, text_reply
 from rrdns.web.routes import Request, Routes
 from rrdns.web.status import hosts, nodes, summary
 from rrdns.web.view import View
@@ -27,65 +23,26 @@ from rrdns.web.view import View
 if TYPE_CHECKING:
     from rrdns.web.exposition import Exposition
 
-# Rendering this many rows of a page takes about a millisecond.
-_TURN = 100
-
-Item = TypeVar("Item")
-
-
-class Backend(Protocol):
-    """The part of the server that the HTTP handlers use."""
-
-    def view(self) -> View:
-        """Return a snapshot of the server's current state."""
-        ...
-
-    @property
-    def ready(self) -> bool:
-        """Whether the server is answering queries and has loaded all domain lists."""
-        ...
-
-    def state_files(self) -> tuple[StateFileProblem, ...]:
-        """Return the problems with state files."""
-        ...
-
-    def troubles(self) -> tuple[str, ...]:
-        """Describe the server's internal faults, such as stalls, without building a full View."""
-        ...
-
-    @property
-    def domains(self) -> DomainBackend:
-        """The interface for listing and changing the filtered domains."""
-        ...
-
-    @property
-    def audit(self) -> audit_module.Audit:
-        """The last audit, and the progress of a running one."""
-        ...
-
-    @property
-    def signed_zones(self) -> SignedZones | None:
-        """The signed zones, and the commands for their keys; None if DNSSEC is not loaded."""
-        ...
+_FEATURE_ROUTES = permanent_modules("routes")
 
 
 def make_app(backend: Backend, *, control: bool = False) -> Routes:
-    """Return the HTTP routes; with `control`, also those that change domains and DNSSEC keys."""
+    """Return the HTTP routes; with `control`, also the commands for domains and features."""
     routes = Routes()
     # No caching on the control socket: an operator must see a command's effect at once.
-    pages = _Pages(backend, PageCache(0.0 if control else KEPT_SECONDS))
+    site = Site(backend, PageCache(0.0 if control else KEPT_SECONDS), control)
+    pages = _Pages(backend, site.cache)
     routes["GET", "/"] = pages.page
     routes["GET", "/metrics"] = pages.metrics
     routes["GET", "/healthz"] = pages.healthz
     routes["GET", "/readyz"] = pages.readyz
+    routes.public |= {"/healthz", "/readyz"}
     routes["GET", "/api/v1/status"] = pages.status
     routes["GET", "/api/v1/history"] = pages.history
     routes["GET", "/api/v1/explain"] = pages.explain
-    routes["GET", "/audit"] = pages.audit
-    routes["GET", "/api/v1/audit"] = pages.audit_document
     add_domain_routes(routes, backend.domains, control=control)
-    add_routes(routes, lambda: backend.signed_zones, control=control)
-    add_mta_sts_routes(routes, lambda: backend.view().config)
+    for module in _FEATURE_ROUTES:
+        module.add_routes(routes, site)
     return routes
 
 
@@ -115,7 +72,7 @@ class _Pages:
 
         async def make() -> Reply:
             content_type, slices = self._exposition.render(self._backend.view(), accept)
-            body = b"".join(await _in_turns(slices))
+            body = b"".join(await in_turns(slices, 1))
             return Reply(200, {"Content-Type": content_type, "Cache-Control": "no-store"}, body)
 
         return await self._kept.get(("metrics", accept), make)
@@ -123,29 +80,12 @@ class _Pages:
     async def page(self, _: Request) -> Reply:
         async def make() -> Reply:
             view = await self._view()
-            node_entries = await _in_turns(nodes(view), _TURN)
-            host_entries = await _in_turns(hosts(view), _TURN)
+            node_entries = await in_turns(nodes(view))
+            host_entries = await in_turns(hosts(view))
             parts = page.render(view, summary(view), node_entries, host_entries)
-            return _page("".join(await _in_turns(parts, _TURN)), page.POLICY)
+            return page_reply("".join(await in_turns(parts)), page.POLICY)
 
         return await self._kept.get("page", make)
-
-    async def audit(self, request: Request) -> Reply:
-        wanted = (request.parameter("domain") or "").strip().lower()
-
-        async def make() -> Reply:
-            parts = audit_module.render(self._backend.audit, wanted, time.time())
-            return _page("".join(await _in_turns(parts, _TURN)), audit_module.POLICY)
-
-        return await self._kept.get(("audit", wanted), make)
-
-    async def audit_document(self, _: Request) -> Reply:
-        async def make() -> Reply:
-            # Serialize the audit report in a thread: it may list up to 20,000 domains with
-            # findings.
-            return await asyncio.to_thread(json_reply, audit_module.document(self._backend.audit))
-
-        return await self._kept.get("audit document", make)
 
     async def healthz(self, _: Request) -> Reply:
         troubles = self._backend.troubles()
@@ -170,8 +110,8 @@ class _Pages:
         async def make() -> Reply:
             view = await self._view()
             document = summary(view)
-            document["nodes"] = await _in_turns(nodes(view), _TURN)
-            document["hosts"] = await _in_turns(hosts(view), _TURN)
+            document["nodes"] = await in_turns(nodes(view))
+            document["hosts"] = await in_turns(hosts(view))
             return json_reply(document)
 
         return await self._kept.get("status", make)
@@ -196,24 +136,3 @@ class _Pages:
             return await self._kept.get(("explain", name, rrtype), make)
         except ValueError as error:
             return error_reply(400, error)
-
-
-async def _in_turns(items: Iterable[Item], turn: int = 1) -> list[Item]:
-    """Collect all items in a list, and yield to the event loop after every `turn` items."""
-    collected: list[Item] = []
-    for item in items:
-        collected.append(item)
-        if len(collected) % turn == 0:
-            await asyncio.sleep(0)
-    return collected
-
-
-def _page(body: str, policy: str) -> Reply:
-    headers = {
-        "Content-Type": "text/html; charset=utf-8",
-        "Cache-Control": "no-store",
-        "Content-Security-Policy": policy,
-        "X-Content-Type-Options": "nosniff",
-        "Referrer-Policy": "no-referrer",
-    }
-    return with_headers(text_reply(body), headers)

@@ -32,6 +32,13 @@ def _names(scrape: Scrape) -> Rows:
         yield (*labels, session.version or "", ", ".join(session.names[:MAX_NAMES])), 1
 
 
+def _invalid(scrape: Scrape) -> Rows:
+    for use in scrape.uses:
+        if use.target.settings.verify:
+            for host in sorted(scrape.view.assessment(use.target).invalid_for):
+                yield (*use.labels, f"{host}."), 1
+
+
 CERTIFICATE_FAMILIES = (
     Family("rrdns_probe_ssl_earliest_cert_expiry", "gauge",
            "Earliest expiry in the certificate chain of the last probe, in unix seconds.",
@@ -41,4 +48,8 @@ CERTIFICATE_FAMILIES = (
     Family("rrdns_probe_ssl_cert_info", "info",
            "The TLS version of the last probe, and the first few host names in the certificate.",
            (*TARGET, "version", "names"), _names),
+    Family("rrdns_certificate_invalid", "gauge",
+           "1 while an address is removed from a host because the node's certificate is invalid"
+           " for the host name.",
+           (*TARGET, "host"), _invalid),
 )  # fmt: skip

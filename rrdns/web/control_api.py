@@ -1,25 +1,15 @@
-"""The control socket's commands, which change the server or make it query its peers."""
+"""The control socket's commands for reloads and nodes; a feature has its own in `routes.py`."""
 
 import json
-from collections.abc import Mapping, Sequence
-from typing import Any, Protocol
+from typing import Protocol
 
-from rrdns.config.scalars import duration
-from rrdns.features.acme.model import LONGEST_SECONDS
-from rrdns.features.peers import web as others
-from rrdns.features.peers.model import PeerStatus
-from rrdns.model.endpoints import Endpoint
-from rrdns.model.errors import RefusedError, RrdnsError
 from rrdns.selection.overrides import NoSuchNodeError, OverrideRequest, OverrideResult
 from rrdns.web import targets
-from rrdns.web.app import Backend
-from rrdns.web.domains import read_object
-from rrdns.web.overrides import done_entry, read_override, read_seconds
+from rrdns.web.backend import Backend
+from rrdns.web.overrides import done_entry, read_override
 from rrdns.web.replies import Reply, error_reply, json_reply
 from rrdns.web.routes import Request, Routes
 from rrdns.web.view import ReloadResult
-
-_read_short = duration(1, LONGEST_SECONDS)
 
 
 class Control(Backend, Protocol):
@@ -32,38 +22,15 @@ class Control(Backend, Protocol):
         """
         ...
 
-    async def compare(self, servers: Sequence[Endpoint]) -> Sequence[PeerStatus]:
-        """Compare our answers with those of the given name servers, or of the configured peers."""
-        ...
-
-    async def set_texts(self, host: str, texts: list[str], seconds: float) -> dict[str, list[str]]:
-        """Publish ACME challenge records; return the peers that lack them. Raises RrdnsError."""
-        ...
-
     async def override(self, request: OverrideRequest) -> OverrideResult:
         """Apply an operator's override; raises NoSuchNodeError if it matches no node."""
-        ...
-
-    async def drain(self, body: bytes) -> Mapping[str, Any]:
-        """Start, end or check a drain on all servers; return the report.
-
-        Raises ValueError, NoSuchNodeError, and RefusedError if the drain is unsafe.
-        """
-        ...
-
-    async def try_alerts(self) -> Mapping[str, str | None]:
-        """Send a test message on each notification channel; return the delivery errors."""
         ...
 
 
 def add_control_routes(routes: Routes, control: Control) -> None:
     """Add the commands to the application of the control socket."""
     endpoints = _Endpoints(control)
-    routes["PUT", "/api/v1/acme/{host}"] = endpoints.set_texts
     routes["POST", "/api/v1/reload"] = endpoints.reload
-    routes["POST", "/api/v1/alerts/test"] = endpoints.try_alerts
-    routes["GET", "/api/v1/compare"] = endpoints.compare
-    routes["POST", "/api/v1/drain"] = endpoints.drain
     routes["GET", "/api/v1/targets"] = endpoints.targets
     routes["PUT", "/api/v1/nodes/{name}"] = endpoints.override
     routes["PUT", "/api/v1/nodes/{name}/{role}"] = endpoints.override
@@ -72,9 +39,6 @@ def add_control_routes(routes: Routes, control: Control) -> None:
 class _Endpoints:
     def __init__(self, backend: Control) -> None:
         self._backend = backend
-
-    async def try_alerts(self, _: Request) -> Reply:
-        return json_reply({"hooks": dict(await self._backend.try_alerts())})
 
     async def reload(self, request: Request) -> Reply:
         try:
@@ -94,41 +58,6 @@ class _Endpoints:
 
     async def targets(self, _: Request) -> Reply:
         return json_reply(targets.document(targets.checked(self._backend.view().config)))
-
-    async def set_texts(self, request: Request) -> Reply:
-        host = request.parts["host"]
-        try:
-            body = read_object(await request.read(), ("texts", "for"))
-            texts, seconds = body.get("texts"), read_seconds(body.get("for", "10m"), _read_short)
-            if not isinstance(texts, list) or not all(isinstance(text, str) for text in texts):
-                raise ValueError('`texts` must be a list of strings, as in {"texts": ["..."]}')
-            outcome = await self._backend.set_texts(host, texts, seconds)
-        except (ValueError, RrdnsError) as error:
-            return error_reply(400, error)
-        return json_reply({"ok": True, **outcome})
-
-    async def compare(self, request: Request) -> Reply:
-        try:
-            peers = await self._backend.compare(
-                others.read_servers(request.query.get("server", []))
-            )
-        except ValueError as error:
-            return error_reply(400, error)
-        answer: dict[str, object] = {"other_servers": [others.document(each) for each in peers]}
-        # Include this server's own faults: they may explain why its answers differ from its peers'.
-        if troubles := self._backend.troubles():
-            answer["troubles"] = list(troubles)
-        return json_reply(answer)
-
-    async def drain(self, request: Request) -> Reply:
-        try:
-            return json_reply(dict(await self._backend.drain(await request.read())))
-        except ValueError as error:
-            return error_reply(400, error)
-        except NoSuchNodeError as error:
-            return error_reply(404, error)
-        except RefusedError as error:
-            return error_reply(409, error)
 
     async def override(self, request: Request) -> Reply:
         pattern = "/".join(request.parts.values())

@@ -6,7 +6,6 @@ It is built from the API's JSON, so that the status page, `rrdns status` and ale
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 
-from rrdns.features.delegation.web import broken_flow
 from rrdns.model.abridged import abridged
 from rrdns.model.targets import Family
 from rrdns.web import node_concerns as filters
@@ -74,8 +73,18 @@ def headline(document: Document, now: float) -> Headline:
         if is_alarming(flow):
             beside = max(beside, Level.WARNING)
         else:
-            flow = broken_flow(document) or flow
+            flow = _broken_delegation(document) or flow
     return Headline(flow, tuple(sorted(concerns, key=lambda each: -each.level)), beside)
+
+
+def _broken_delegation(document: Document) -> str | None:
+    """Return the headline of the status if the delegation has an error, else None."""
+    delegation = document.get("delegation")
+    if delegation is None or all(each["severity"] != "error" for each in delegation["findings"]):
+        return None
+    if len(delegation["unresolved"]) == delegation["mx_names"] > 0:
+        return "Mail does not flow: no MX name resolves in the public DNS"
+    return "Mail may not arrive: the delegation is broken"
 
 
 def others(document: Document) -> Iterator[Concern]:

@@ -9,12 +9,9 @@ import ipaddress
 import socket
 from collections.abc import Callable, Collection
 
-from rrdns.features.mta_sts.model import PATH as MTA_STS_PATH
 from rrdns.web.replies import Reply, text_reply
-from rrdns.web.routes import Handler, Request
+from rrdns.web.routes import Handler, Request, Routes
 
-# Paths that accept any Host header, because they return only public data.
-_OPEN_PATHS = frozenset({"/healthz", "/readyz", MTA_STS_PATH})
 # Paths that accept any Host header from clients other than browsers: Prometheus sends whatever host
 # name its target is configured with.
 _SCRAPED_PATHS = frozenset({"/metrics"})
@@ -25,8 +22,8 @@ _OF_BROWSERS = ("accept-language", "origin", "referer", "sec-fetch-mode", "sec-f
 Names = Callable[[], Collection[str]]
 
 
-def known_hosts(names: Names, handler: Handler) -> Handler:
-    """Wrap a handler so that it refuses requests with an unknown Host header.
+def known_hosts(names: Names, routes: Routes) -> Handler:
+    """Wrap the routes in a handler that refuses requests with an unknown Host header.
 
     Valid hosts are IP addresses, localhost, this machine's name, and `names`. Case and a final dot
     are ignored. A client that is not a browser may request the metrics with any Host.
@@ -37,7 +34,7 @@ def known_hosts(names: Names, handler: Handler) -> Handler:
         # HTTP/1.0 needs no Host, but every browser sends one.
         host = _name(request.headers.get("host", "localhost"))
         if not (
-            request.path in _OPEN_PATHS
+            request.path in routes.public
             or host in own
             or _is_address(host)
             or host in {_name(name) for name in names()}
@@ -46,7 +43,7 @@ def known_hosts(names: Names, handler: Handler) -> Handler:
             return text_reply(
                 f"{host} is not a name of this server: add it to server.http_hosts\n", status=421
             )
-        return await handler(request)
+        return await routes(request)
 
     return check
 

@@ -8,12 +8,7 @@ the counted work.
 from collections.abc import Callable
 
 from rrdns import __version__
-from rrdns.features.audit import web as audit
-from rrdns.features.cluster import web as cluster
-from rrdns.features.dane.web import TLSA_FAMILIES
-from rrdns.features.dnssec import web as dnssec
-from rrdns.features.peers import web as peers
-from rrdns.features.secondaries import web as secondaries
+from rrdns.features.table import permanent_modules
 from rrdns.model.names import to_text
 from rrdns.model.targets import Check, ProbeResult, Reason, Verdict
 from rrdns.web.certificate_metrics import CERTIFICATE_FAMILIES
@@ -272,14 +267,9 @@ FAMILIES: tuple[Family, ...] = (
     Family("rrdns_transfers_total", "counter",
            "Zone transfer requests from secondaries, by type of response and result.",
            ("kind", "result"), lambda scrape: scrape.view.traffic.transfers.items()),
-    *map(from_feature, secondaries.metrics()),
-    *map(from_feature, peers.metrics()),
-    *map(from_feature, cluster.METRICS),
-    *map(from_feature, audit.metrics()),
     *SOURCE_FAMILIES,
     *STATE_FILE_FAMILIES,
-    *map(from_feature, dnssec.metrics(dnssec.SignedView())),
-    *TLSA_FAMILIES,
+    *(from_feature(idle) for module in permanent_modules("web") for idle in module.metrics()),
 )  # fmt: skip
 
 

@@ -5,7 +5,6 @@ from typing import Any
 
 from rrdns.config.document import Scalar
 from rrdns.config.scalars import DAY_SECONDS, Reader, duration
-from rrdns.features.peers import web as others
 from rrdns.model.targets import Verdict
 from rrdns.selection.overrides import Change, OverrideRequest, OverrideResult
 from rrdns.web.status import override_entry
@@ -19,18 +18,18 @@ _read_duration = duration(1, 366 * DAY_SECONDS)
 def read_override(pattern: str, body: bytes) -> OverrideRequest:
     """Return the override in a request's body; raises ValueError with a message for operators."""
     try:
-        found = json.loads(body)
+        fields = json.loads(body)
     except (ValueError, RecursionError):
         raise ValueError("the body is not JSON") from None
-    if not isinstance(found, dict):
+    if not isinstance(fields, dict):
         raise ValueError('the body must be an object such as {"state": "down", "for": "2h"}')
-    for key in found:
+    for key in fields:
         if key not in _KEYS:
             raise ValueError(f"unknown key {key!r}: the valid keys are `state`, `for` and `reason`")
-    state, reason = found.get("state"), found.get("reason")
+    state, reason = fields.get("state"), fields.get("reason")
     if not isinstance(state, str) or state not in _STATES:
         raise ValueError(f"`state` must be down, up or auto, not {json.dumps(state)}")
-    seconds = None if found.get("for") is None else read_seconds(found["for"])
+    seconds = None if fields.get("for") is None else read_seconds(fields["for"])
     if seconds is not None and _STATES[state] is None:
         raise ValueError(
             "`for` is valid only with the states `down` and `up`, because `auto` clears an"
@@ -81,7 +80,7 @@ def done_entry(done: OverrideResult) -> dict[str, Any]:
         "changed": [_change(change) for change in done.changes],
         "kept": done.not_kept is None,
         "warnings": warnings,
-        "other_servers": [others.document(each) for each in done.unlike],
+        "other_servers": list(done.unlike),
         "name_servers": list(done.name_servers),
     }
 

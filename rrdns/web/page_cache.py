@@ -2,9 +2,9 @@
 
 import asyncio
 import time
-from collections.abc import Awaitable, Callable, Hashable
+from collections.abc import Awaitable, Callable, Hashable, Iterable
 from http import HTTPStatus
-from typing import NamedTuple
+from typing import NamedTuple, TypeVar
 
 from rrdns.web.replies import Reply
 
@@ -12,6 +12,10 @@ KEPT_SECONDS = 1.0
 # Smaller pages are cheap to build and are never cached.
 LARGE_BYTES = 256 * 1024
 _MAX_PAGES = 8
+# Rendering this many rows of a page takes about a millisecond.
+_TURN = 100
+
+Item = TypeVar("Item")
 
 
 class _Page(NamedTuple):
@@ -34,8 +38,18 @@ class PageCache:
             self._pages = {old: page for old, page in self._pages.items() if page.until > now}
             if (page := self._pages.get(key)) is not None:
                 return page.reply
-            made = await make()
-            is_large = len(made.body) >= LARGE_BYTES
-            if is_large and made.status == HTTPStatus.OK and len(self._pages) < _MAX_PAGES:
-                self._pages[key] = _Page(time.monotonic() + self._seconds, made)
-            return made
+            reply = await make()
+            is_large = len(reply.body) >= LARGE_BYTES
+            if is_large and reply.status == HTTPStatus.OK and len(self._pages) < _MAX_PAGES:
+                self._pages[key] = _Page(time.monotonic() + self._seconds, reply)
+            return reply
+
+
+async def in_turns(items: Iterable[Item], turn: int = _TURN) -> list[Item]:
+    """Collect all items in a list, and yield to the event loop after every `turn` items."""
+    collected: list[Item] = []
+    for item in items:
+        collected.append(item)
+        if len(collected) % turn == 0:
+            await asyncio.sleep(0)
+    return collected

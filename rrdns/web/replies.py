@@ -34,3 +34,15 @@ def text_reply(text: str, status: int = 200) -> Reply:
 def with_headers(reply: Reply, headers: Mapping[str, str]) -> Reply:
     """Return a copy of a reply with these headers added or replaced."""
     return reply._replace(headers={**reply.headers, **headers})
+
+
+def page_reply(body: str, policy: str) -> Reply:
+    """Return an HTML page with its content security policy."""
+    headers = {
+        "Content-Type": "text/html; charset=utf-8",
+        "Cache-Control": "no-store",
+        "Content-Security-Policy": policy,
+        "X-Content-Type-Options": "nosniff",
+        "Referrer-Policy": "no-referrer",
+    }
+    return with_headers(text_reply(body), headers)

@@ -1,7 +1,7 @@
 """HTTP requests, and their routing to handlers."""
 
 import re
-from collections.abc import AsyncIterator, Awaitable, Callable, Iterable
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping
 from urllib.parse import parse_qs, unquote
 
 from rrdns.web.replies import Reply, error_reply, with_headers
@@ -63,6 +63,11 @@ Handler = Callable[[Request], Awaitable[Reply]]
 
 class Routes(dict[tuple[str, str], Handler]):
     """Maps HTTP methods and paths to handlers; `{name}` in a path matches any one segment."""
+
+    def __init__(self, handlers: Mapping[tuple[str, str], Handler] | None = None) -> None:
+        super().__init__(handlers or {})
+        # The paths that accept any Host header, because they return only public data.
+        self.public: set[str] = set()
 
     async def __call__(self, request: Request) -> Reply:
         """Call the handler for a request, and return its reply. GET handlers also serve HEAD."""

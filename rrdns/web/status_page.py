@@ -13,7 +13,6 @@ from pathlib import Path
 from typing import Any, Final
 
 from rrdns import __version__
-from rrdns.features.dane import web as tlsa
 from rrdns.health.history import History, Place
 from rrdns.model.targets import endpoint_text
 from rrdns.web.concerns import ADVICE, Level
@@ -67,7 +66,6 @@ def render(
     yield "</div>\n"
     for feature in view.features:
         yield from feature.html(view.unix_now)
-    yield from tlsa.table(view)
     yield '<h2>This server</h2>\n<dl class="facts">'
     for name, value in _facts(view, summary).items():
         yield f"<div><dt>{escape(name)}</dt><dd>{escape(value)}</dd></div>"

@@ -53,4 +53,7 @@ server:
 
                 for page in ("metrics", "api/v1/status", ""):
                     fetch(f"http://127.0.0.1:{http_port}/{page}")
-                assert feature_modules(server, except_for={"model", "schema", "web"}) == set()
+                assert (
+                    feature_modules(server, except_for={"model", "schema", "web", "routes"})
+                    == set()
+                )

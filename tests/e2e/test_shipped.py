@@ -13,6 +13,7 @@ from support.waiting import wait_until
 from support.wire.asking import Dig
 
 from rrdns.config.files.loader import load
+from rrdns.features.cluster.model import CLUSTER
 from rrdns.model.index import targets_of
 from rrdns.model.names import to_text
 from rrdns.model.targets import Family
@@ -148,7 +149,7 @@ def test_every_other_shipped_configuration_answers_for_all_its_hosts(
         for domain in map(to_text, config.domains):
             assert dig(domain, "MX").values
         said = server.output.lower().splitlines()
-        if config.cluster is not None:
+        if CLUSTER.of(config) is not None:
             # There is no etcd here, so ignore the cluster's log events; the server must answer
             # anyway.
             said = [line for line in said if "event=cluster_" not in line]

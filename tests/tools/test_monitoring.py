@@ -22,6 +22,7 @@ from support.wire.metrics_page import page
 from support.worlds.views import cluster
 
 from rrdns.config.files.loader import load
+from rrdns.features.cluster.model import CLUSTER
 from rrdns.features.delegation.web import families
 from rrdns.web.metrics import FAMILIES
 from tools import alerts
@@ -181,7 +182,7 @@ def test_compose_gives_three_servers_one_etcd() -> None:
     for server in servers:
         ((source, target),) = _mounts(server)
         file = Path(server["command"][1])
-        cluster = load(DEPLOY / source / file.relative_to(target)).config.cluster
+        cluster = CLUSTER.of(load(DEPLOY / source / file.relative_to(target)).config)
         assert cluster is not None
         assert cluster.etcd.endpoints == ("http://etcd:2379",)
         # No member name is configured, so each server uses its container's host name.

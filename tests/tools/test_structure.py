@@ -8,7 +8,7 @@ from functools import cache
 from graphlib import TopologicalSorter
 from pathlib import Path
 
-from rrdns.features import FEATURES
+from rrdns.features.table import FEATURES
 from tools import packages
 
 ROOT = Path(__file__).parents[2]
@@ -96,7 +96,7 @@ def _entries(directory: Path) -> set[str]:
 def test_every_package_is_listed() -> None:
     top_level = {name for name in packages.CORE if "." not in name}
     assert _entries(PACKAGE) == {*top_level, "features", "__main__.py", "py.typed"}
-    assert _entries(PACKAGE / "features") == set(packages.FEATURES)
+    assert _entries(PACKAGE / "features") == {"table.py", *packages.FEATURES}
 
 
 def test_every_listed_pure_module_exists() -> None:
@@ -159,11 +159,29 @@ def test_the_core_imports_only_the_listed_modules_of_features() -> None:
         (module, name.removeprefix("features."))
         for module, imported in _import_graph().items()
         for name in imported
-        if packages.core_package(module) and name.startswith("features.")
+        if packages.core_package(module) and packages.feature_role(name)
     }
     listed = {(module, hook) for module, own in packages.HOOKS.items() for hook in own}
     assert imports - listed == set(), "connect the feature through its Component instead"
     assert listed - imports == set(), "remove these from [hooks] in docs/packages.toml"
+
+
+def test_few_features_have_hooks_outside_the_configuration_and_the_commands() -> None:
+    assert {
+        (module, feature)
+        for module, hooks in packages.HOOKS.items()
+        for feature in (hook.split(".")[0] for hook in hooks)
+        if module.split(".")[0] not in ("config", "cli")
+        and feature not in ("dnssec", "whole_zones", "primaries", "secondaries")
+    } == {
+        # These run in the checker process and in the query threads, which have no components.
+        ("prober.certificate_check", "dane"),
+        ("server.misses", "acme"),
+        ("service.answers", "acme"),
+        # The core merges the lists of all sources, and so starts their pollers.
+        ("service.first_fetch", "domain_sources"),
+        ("service.lists", "domain_sources"),
+    }
 
 
 def test_models_and_schemas_import_no_implementation_of_a_feature() -> None:

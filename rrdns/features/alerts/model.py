@@ -3,6 +3,8 @@
 from dataclasses import dataclass
 from hashlib import sha256
 
+from rrdns.model.settings import Section
+
 Labels = frozenset[tuple[str, str]]
 # Identifies an alert: the name of its rule, and the labels of its series.
 Key = tuple[str, Labels]
@@ -44,3 +46,6 @@ class AlertSettings:
     def secret_files(self) -> list[str]:
         """The configured files, such as those with secret URLs, that are read on every send."""
         return [file for file in (self.headers_file, self.url_file, self.apprise_file) if file]
+
+
+ALERTS = Section("alerts", AlertSettings())

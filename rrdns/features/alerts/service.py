@@ -23,7 +23,7 @@ from rrdns.features.alerts.lifecycle import (
     renamed,
 )
 from rrdns.features.alerts.messages import Conditions
-from rrdns.features.alerts.model import AlertSettings, Key
+from rrdns.features.alerts.model import ALERTS, AlertSettings, Key
 from rrdns.features.alerts.queue import AlertQueue
 from rrdns.features.alerts.rules import TEST
 from rrdns.features.alerts.sharing import Sharing, sent_by_this_server
@@ -115,13 +115,13 @@ class Alerts(Component):
         """Switch to the notification channels of a new configuration."""
         # This method can be called before `start` has opened the state file, because a new domain
         # list also brings a new configuration. Do nothing in that case.
-        if not self._has_started or config.alerts == self._settings:
+        if not self._has_started or ALERTS.of(config) == self._settings:
             return
-        self._settings = config.alerts
+        self._settings = ALERTS.of(config)
         for task in self._tasks:
             task.cancel()
         self._tasks = []
-        if config.alerts == AlertSettings():
+        if self._settings == ALERTS.default:
             self._alerts, self._queues = {}, {}
             return
 
@@ -132,7 +132,7 @@ class Alerts(Component):
         self._alerts = kept.alerts
         self._queues = {
             name: AlertQueue(name, hook, kept.waiting.get(name, ()))
-            for name, hook in channels.hooks(config.alerts)
+            for name, hook in channels.hooks(self._settings)
         }
         self._tasks = [
             asyncio.create_task(self._poll_forever(Conditions()), name="alerts"),
@@ -165,7 +165,7 @@ class Alerts(Component):
 
     async def test(self) -> dict[str, str | None]:
         """Send a test message on each channel; return the delivery errors by channel name."""
-        settings = self._publisher.config.alerts
+        settings = ALERTS.of(self._publisher.config)
         if settings == AlertSettings():
             return {}
 

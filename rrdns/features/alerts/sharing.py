@@ -5,6 +5,7 @@ from dataclasses import replace
 
 from rrdns.features.alerts.lifecycle import TOGETHER_SECONDS, Alert
 from rrdns.features.alerts.model import Key, common_name
+from rrdns.features.cluster.model import CLUSTER
 from rrdns.features.cluster.state import Cluster
 from rrdns.web.view import View
 
@@ -39,7 +40,7 @@ class Sharing:
         self._senders: dict[str | None, str | None] = {}
         if cluster is None:
             return
-        settings = view.config.cluster
+        settings = CLUSTER.of(view.config)
         self._lease_seconds = 0.0 if settings is None else settings.lease_seconds
         # None while this server is connected to the cluster. Otherwise, whether it has been cut off
         # from etcd for a whole lease period.

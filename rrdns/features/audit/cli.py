@@ -19,6 +19,7 @@ from rrdns.config.files.loader import load
 from rrdns.config.scalars import resolver as read_resolver
 from rrdns.features.audit.cli_domains import accepted, expected_by_domain, print_problems
 from rrdns.features.audit.expected import Expected
+from rrdns.features.audit.model import AUDIT
 from rrdns.features.audit.report import Document, allowed, entry, summary, worst_first
 from rrdns.model.endpoints import Endpoint
 from rrdns.model.errors import RrdnsError
@@ -116,7 +117,7 @@ def audit(
         wanted = expected_by_domain(path, config, domains, file)
         exceptions, problems = accepted(config)
         print_problems(problems)
-        settings = config.audit
+        settings = AUDIT.of(config)
         named = resolver or settings.resolver
         first, *more = system_resolvers() if named is None else (named,)
         per_second = rate or settings.queries_per_second

@@ -20,6 +20,7 @@ from rrdns.features.audit.input_files import (
     read_domains,
     read_exceptions,
 )
+from rrdns.features.audit.model import AUDIT
 from rrdns.model.default_profile import default_candidates, default_profile
 from rrdns.model.errors import (
     ControlError,
@@ -142,7 +143,7 @@ def profile_elsewhere(path: str, config: Config, domain: Name) -> str | None:
 
 def accepted(config: Config) -> tuple[Exceptions, Sequence[Problem]]:
     """Read the exceptions file, which lists findings to ignore. A missing file is not an error."""
-    file = config.audit.exceptions_file
+    file = AUDIT.of(config).exceptions_file
     if file is None or not Path(file).exists():
         return NO_EXCEPTIONS, ()
     return read_exceptions(read_list(file), file)
@@ -171,7 +172,7 @@ def _listed(
     config: Config, file: str | None = None
 ) -> tuple[Mapping[Name, str | None], Sequence[Problem]]:
     """Read domains and their profile names from `file`, by default from `audit.file`."""
-    file = file or config.audit.domains_file
+    file = file or AUDIT.of(config).domains_file
     return ({}, ()) if file is None else read_domains(read_list(file), file, config.profiles)
 
 

@@ -4,6 +4,7 @@ from dataclasses import dataclass
 
 from rrdns.model.endpoints import Endpoint
 from rrdns.model.names import Name
+from rrdns.model.settings import Section
 
 
 @dataclass(frozen=True, slots=True)
@@ -20,3 +21,6 @@ class AuditSettings:
     spf_include: Name | None = None
     exceptions_file: str | None = None
     domains_file: str | None = None
+
+
+AUDIT = Section("audit", AuditSettings())

@@ -18,7 +18,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, cast
 
 from rrdns.config.files.reading import read_bytes
-from rrdns.features.audit.model import AuditSettings
+from rrdns.features.audit.model import AUDIT, AuditSettings
 from rrdns.features.audit.store import AuditFile
 from rrdns.features.audit.web import Audit, metrics
 from rrdns.model.endpoints import Endpoint
@@ -62,7 +62,7 @@ class Audits(Component):
         self._open_file = file
         self._saver: Saver[Report] | None = None
         self._collector: Collector | None = None
-        self._settings = publisher.config.audit
+        self._settings = AUDIT.of(publisher.config)
         self._changed = asyncio.Event()
 
     @property
@@ -95,8 +95,8 @@ class Audits(Component):
 
     def adopt(self, config: Config) -> None:
         """Apply a new configuration; a running audit finishes with the old settings."""
-        if config.audit != self._settings:
-            self._settings = config.audit
+        if AUDIT.of(config) != self._settings:
+            self._settings = AUDIT.of(config)
             self._changed.set()
 
     async def _run(self) -> None:

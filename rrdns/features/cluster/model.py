@@ -3,6 +3,8 @@
 from dataclasses import dataclass
 from typing import Final
 
+from rrdns.model.settings import Section
+
 # How many down votes of cluster members remove an address from DNS: any, majority, all, or a
 # number.
 Quorum = str | int
@@ -36,3 +38,6 @@ class ClusterSettings:
     quorum: Quorum = MAJORITY
     lease_seconds: int = 10
     sends_alerts: bool = False
+
+
+CLUSTER = Section[ClusterSettings | None]("cluster", None)

@@ -9,11 +9,12 @@ import logging
 import socket
 import time
 from collections.abc import Callable, Mapping, Sequence
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from rrdns import __version__
 from rrdns.features.cluster import web
-from rrdns.features.cluster.model import ClusterSettings, Quorum
+from rrdns.features.cluster.model import CLUSTER, ClusterSettings, Quorum
 from rrdns.features.cluster.override_records import Record, implied, record, refreshed
 from rrdns.features.cluster.quorum import pooled
 from rrdns.features.cluster.state import Cluster, utc
@@ -23,7 +24,7 @@ from rrdns.health.state import TargetState
 from rrdns.model.assessment import Assessments
 from rrdns.model.settings import Config
 from rrdns.model.targets import TargetKey, Verdict
-from rrdns.selection.overrides import Change, Place
+from rrdns.selection.overrides import Change, OverrideResult, Place
 from rrdns.service.checks import NodeChecks
 from rrdns.service.component import Component
 from rrdns.service.features import Context
@@ -92,7 +93,7 @@ class ClusterMember(Component):
         if self._file is not None:
             self._saver = Saver(self._file.path, self._kept, self._file.save)
             self._saver.start(stack)
-        self._join(self._publisher.config.cluster)
+        self._join(CLUSTER.of(self._publisher.config))
         stack.push_async_callback(self._leave)
 
     def status(self) -> FeatureStatus:
@@ -104,9 +105,9 @@ class ClusterMember(Component):
         """If the cluster settings have changed, leave the old cluster and join the new one."""
         # This method can be called before `start`, because a new domain list also brings a new
         # configuration. Do not join a cluster that early.
-        if self._has_started and config.cluster != self._settings:
+        if self._has_started and CLUSTER.of(config) != self._settings:
             self._quit()
-            self._join(config.cluster)
+            self._join(CLUSTER.of(config))
 
     def _join(self, settings: ClusterSettings | None) -> None:
         self._settings = settings
@@ -276,6 +277,13 @@ class ClusterMember(Component):
             return "this server has left the cluster"
         error = await membership.share(dict(membership.overrides.applied), _SHARE_SECONDS)
         return error or "; ".join(await self.missing()) or None
+
+    async def after_override(self, done: OverrideResult) -> OverrideResult:
+        """Warn of the members that lack an override which etcd has."""
+        if self.cluster is None or done.not_shared is not None:
+            return done
+        warnings = (*done.warnings, *await self.missing())
+        return replace(done, warnings=warnings, is_shared=True, name_servers=())
 
     async def missing(self) -> tuple[str, ...]:
         """Describe the peers that are known not to have applied a new override."""

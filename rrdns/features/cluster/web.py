@@ -35,8 +35,8 @@ def status(cluster: "Cluster", config: Config) -> FeatureStatus:
         partial(_votes, cluster, config),
         partial(_disagreement, cluster, config),
     )
-    metrics = [idle._replace(samples=each) for idle, each in zip(METRICS, samples, strict=True)]
-    return FeatureStatus({"cluster": entry}, partial(_node_keys, cluster), metrics=metrics)
+    filled = [idle._replace(samples=each) for idle, each in zip(metrics(), samples, strict=True)]
+    return FeatureStatus({"cluster": entry}, partial(_node_keys, cluster), metrics=filled)
 
 
 def _node_keys(cluster: "Cluster", target: Target) -> dict[str, Any]:
@@ -58,11 +58,14 @@ def _disagreement(cluster: "Cluster", config: Config) -> Rows:
         yield use.labels, disagreement(use.target.key, cluster.votes.values())
 
 
-METRICS = (
-    FeatureMetric("rrdns_cluster_connected", "gauge", "Whether etcd accepts this server's votes."),
-    FeatureMetric("rrdns_cluster_members", "gauge", "Live members of the cluster."),
-    FeatureMetric("rrdns_cluster_votes", "gauge",
-        "Number of cluster members that vote an address up or down.", (*TARGET, "vote")),
-    FeatureMetric("rrdns_cluster_disagreement", "gauge",
-        "1 while some servers see an address up and others see it down.", TARGET),
-)  # fmt: skip
+def metrics() -> tuple[FeatureMetric, ...]:
+    """Return the metric families, without samples."""
+    return (
+        FeatureMetric("rrdns_cluster_connected", "gauge",
+            "Whether etcd accepts this server's votes."),
+        FeatureMetric("rrdns_cluster_members", "gauge", "Live members of the cluster."),
+        FeatureMetric("rrdns_cluster_votes", "gauge",
+            "Number of cluster members that vote an address up or down.", (*TARGET, "vote")),
+        FeatureMetric("rrdns_cluster_disagreement", "gauge",
+            "1 while some servers see an address up and others see it down.", TARGET),
+    )  # fmt: skip

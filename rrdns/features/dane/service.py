@@ -8,6 +8,7 @@ from rrdns.features.dane import web
 from rrdns.features.dane.store import Times, TlsaFile
 from rrdns.model.names import Name
 from rrdns.model.settings import Config
+from rrdns.prober.supervisor import Supervisor
 from rrdns.service.component import Component
 from rrdns.service.features import Context
 from rrdns.service.publisher import Publisher
@@ -18,7 +19,7 @@ from rrdns.web.feature_status import FeatureStatus
 
 def create(context: Context) -> "TlsaAges":
     """Create the component that tracks the publication times of TLSA records."""
-    return TlsaAges(context.publisher, context.state_directory)
+    return TlsaAges(context.publisher, context.state_directory, context.checking.checks)
 
 
 class TlsaAges(Component):
@@ -28,10 +29,13 @@ class TlsaAges(Component):
     time 0: their age is unknown, and all caches are assumed to have them.
     """
 
-    def __init__(self, publisher: Publisher, state_directory: StateDirectory) -> None:
+    def __init__(
+        self, publisher: Publisher, state_directory: StateDirectory, checks: Supervisor
+    ) -> None:
         self.since: Times = {}
         self._publisher = publisher
         self._state_directory = state_directory
+        self._checks = checks
         self._saver: Saver[Times] | None = None
 
     async def start(self, stack: AsyncExitStack) -> None:
@@ -44,8 +48,9 @@ class TlsaAges(Component):
         self._note(records, dict.fromkeys(records, 0.0) if saved is None else saved)
 
     def status(self) -> FeatureStatus:
-        """Return when each TLSA record was first published."""
-        return web.status(self._publisher.config, self.since)
+        """Return when each TLSA record was first published, and which nodes match it."""
+        states = self._checks.states.copy()
+        return web.status(self._publisher.config, states, self.since, time.time())
 
     def adopt(self, config: Config) -> None:
         """Record the publication time of the configuration's new TLSA records."""

@@ -7,7 +7,9 @@ from typing import Any
 from rrdns.cli.probe import CheckRun, run_checks
 from rrdns.dns.client.direct import query_server
 from rrdns.dns.client.own_addresses import is_this_one
+from rrdns.features.alerts.model import ALERTS
 from rrdns.features.alerts.url_files import file_problems
+from rrdns.features.cluster.model import CLUSTER
 from rrdns.features.delegation.expected import Expected
 from rrdns.features.delegation.report import Code, Finding, PassedCheck, Result, SkippedCheck
 from rrdns.features.peers.drains import is_secondary
@@ -69,7 +71,7 @@ async def check_peers(config: Config, expected: Expected, status: Status | None)
     """
     if not config.other_servers:
         has_several = any(len(zone.nameservers) > 1 for zone in expected.zones)
-        if has_several and config.cluster is None and config.transfers is None:
+        if has_several and CLUSTER.of(config) is None and config.transfers is None:
             text = "no peers are configured, so the answers of the name servers are not compared"
             remedy = "List the addresses of all name servers under `peers`."
             return [Finding(Code.PEERS_MISSING, "peers", text, remedy, Severity.WARNING)]
@@ -100,7 +102,7 @@ async def check_peers(config: Config, expected: Expected, status: Status | None)
 
 async def _check_secret(config: Config, peer: Endpoint) -> Finding | None:
     """Send the signed request that starts a drain, unless drains reach the peer in another way."""
-    if config.peer_secret is None or config.cluster is not None or is_secondary(config, peer):
+    if config.peer_secret is None or CLUSTER.of(config) is not None or is_secondary(config, peer):
         return None
     try:
         await PeerClient(peer, config.peer_secret).call({"op": "hello"})
@@ -116,11 +118,11 @@ async def _check_secret(config: Config, peer: Endpoint) -> Finding | None:
 
 def check_notifications(config: Config) -> Iterator[Result]:
     """Check that there is a notification channel, and that its files are usable."""
-    if config.alerts == type(config.alerts)():
+    if ALERTS.of(config) == ALERTS.default:
         text = "no notification channel is configured, so rrdns cannot report outages"
         remedy = "Add a channel under `alerts`, and try it with `rrdns alerts --test`."
         yield Finding(Code.NO_NOTIFICATION, "alerts", text, remedy, Severity.WARNING)
-    elif problems := file_problems(config.alerts):
+    elif problems := file_problems(ALERTS.of(config)):
         remedy = "Correct the file, and try it with `rrdns alerts --test`."
         yield from (Finding(Code.NOTIFICATION_FILE, "alerts", text, remedy) for text in problems)
     else:

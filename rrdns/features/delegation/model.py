@@ -3,6 +3,7 @@
 from dataclasses import dataclass
 
 from rrdns.model.endpoints import Endpoint
+from rrdns.model.settings import Section
 
 
 @dataclass(frozen=True, slots=True)
@@ -14,3 +15,6 @@ class MonitorSettings:
 
     resolver: Endpoint | None = None
     interval_seconds: float = 300.0
+
+
+MONITOR = Section[MonitorSettings | None]("monitor_delegation", None)

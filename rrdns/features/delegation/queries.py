@@ -12,8 +12,10 @@ from rrdns.dns.client.resolver import (
     SharedCache,
     system_resolvers,
 )
+from rrdns.features.audit.model import AUDIT
 from rrdns.features.delegation.expected import Expected, ExpectedMx, ExpectedZone
 from rrdns.features.delegation.findings import judge_mx, judge_zone
+from rrdns.features.delegation.model import MONITOR
 from rrdns.features.delegation.observed import ObservedZone, Parent, Referral, Resolution, Server
 from rrdns.features.delegation.report import Code, Result, SkippedCheck
 from rrdns.features.delegation.zone_servers import (
@@ -54,8 +56,8 @@ def resolvers_of(config: Config) -> tuple[Endpoint, ...]:
 
     The last case reads a file, so this function may block.
     """
-    monitor = config.monitor_delegation
-    configured = (monitor.resolver if monitor else None) or config.audit.resolver
+    monitor = MONITOR.of(config)
+    configured = (monitor.resolver if monitor else None) or AUDIT.of(config).resolver
     return system_resolvers() if configured is None else (configured,)
 
 

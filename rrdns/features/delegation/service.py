@@ -8,6 +8,7 @@ from contextlib import AsyncExitStack
 
 from rrdns.features.audit.codes import shown
 from rrdns.features.delegation.expected import Expected, expected
+from rrdns.features.delegation.model import MONITOR
 from rrdns.features.delegation.queries import check_dns, resolvers_of
 from rrdns.features.delegation.report import (
     Code,
@@ -81,7 +82,7 @@ class DelegationMonitor(Component):
             return
         self._sha256 = config.sha256
         self._stop()
-        if config.monitor_delegation is None:
+        if (settings := MONITOR.of(config)) is None:
             self._latest, self._active, self._checked_at = Report(), (), None
             self._awaited = []
             return
@@ -90,7 +91,7 @@ class DelegationMonitor(Component):
         subjects = {shown(zone.apex) for zone in zones} | {shown(mx.name) for mx in mx_names}
         self._active = tuple(each for each in self._active if each.subject in subjects)
         self._latest = self._latest._replace(findings=())
-        rounds = self._run(config, config.monitor_delegation.interval_seconds)
+        rounds = self._run(config, settings.interval_seconds)
         self._task = asyncio.create_task(rounds, name="delegation")
 
     def _stop(self) -> None:

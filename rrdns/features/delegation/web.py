@@ -1,7 +1,6 @@
-"""The metrics of `monitor_delegation`, and its effect on the first line of the status."""
+"""The metrics of `monitor_delegation`."""
 
-from collections.abc import Mapping, Sequence
-from typing import Any
+from collections.abc import Sequence
 
 from rrdns.web.feature_status import FeatureMetric
 
@@ -24,13 +23,3 @@ def families(
             "1 before going live: no zone was ever delegated, and mail uses the old records.",
             (), lambda: [((), int(is_awaited))]),
     )  # fmt: skip
-
-
-def broken_flow(status: Mapping[str, Any]) -> str | None:
-    """Return the headline of the status if the delegation has an error, else None."""
-    delegation = status.get("delegation")
-    if delegation is None or all(each["severity"] != "error" for each in delegation["findings"]):
-        return None
-    if len(delegation["unresolved"]) == delegation["mx_names"] > 0:
-        return "Mail does not flow: no MX name resolves in the public DNS"
-    return "Mail may not arrive: the delegation is broken"

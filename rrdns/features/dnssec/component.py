@@ -14,6 +14,7 @@ from rrdns.features.dnssec.service import Signing
 from rrdns.features.dnssec.zones import Holder
 from rrdns.model.presignatures import Presignatures
 from rrdns.model.settings import Config
+from rrdns.model.state_files import StateFileProblem
 from rrdns.service.component import Component
 from rrdns.service.features import Context
 from rrdns.web.feature_status import FeatureStatus
@@ -51,6 +52,10 @@ class Dnssec(Component):
     def troubles(self) -> Iterable[str]:
         """Describe the zones whose keys are missing or unusable."""
         return self.signing.troubles()
+
+    def state_files(self) -> Iterable[StateFileProblem]:
+        """Return the key files that cannot be read."""
+        return self.signing.current.unreadable_keys
 
     def status(self) -> FeatureStatus:
         """Return the state of the signed zones."""

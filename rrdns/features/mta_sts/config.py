@@ -7,7 +7,7 @@ from typing import Final
 from rrdns.config.report import Report
 from rrdns.config.schema import ProfileModel
 from rrdns.config.zones import BuiltContents
-from rrdns.features.mta_sts.model import ANNOUNCEMENT, HOST, OWNERS, MtaSts
+from rrdns.features.mta_sts.model import ANNOUNCEMENT, HOST, OWNERS, POLICIES, MtaSts
 from rrdns.features.whole_zones.schema import MX_OF_APEX, RECORDS
 from rrdns.model.names import ROOT, Name, Prefix, from_text, is_below, suffix_offsets, to_text
 from rrdns.model.rrtypes import CNAME, MX, NS, TXT
@@ -92,16 +92,16 @@ def announce(
     return policies
 
 
-def _with_records(made: BuiltContents, more: Mapping[Prefix, RRset]) -> BuiltContents:
+def _with_records(built: BuiltContents, more: Mapping[Prefix, RRset]) -> BuiltContents:
     """Return a zone or profile with added records; the operator's records at the same names win."""
     rrsets = {owner: {rrset.rrtype: rrset} for owner, rrset in more.items()}
-    contents = replace(made.contents, rrsets={**rrsets, **made.contents.rrsets})
-    return replace(made, contents=contents)
+    contents = replace(built.contents, rrsets={**rrsets, **built.contents.rrsets})
+    return replace(built, contents=contents)
 
 
 def _checked(zones: Mapping[Name, BuiltContents]) -> set[Name]:
     """Return the hosts whose certificates are verified on all nodes, including fallback nodes."""
-    hosts = {host.name: host for made in zones.values() for host in made.contents.hosts.values()}
+    hosts = {host.name: host for built in zones.values() for host in built.contents.hosts.values()}
     checked = set()
     for name, host in hosts.items():
         stand_ins = hosts[host.fallback].members if host.fallback in hosts else ()
@@ -114,13 +114,13 @@ def _checked(zones: Mapping[Name, BuiltContents]) -> set[Name]:
 
 def lost_names(old: Config, new: Config) -> Iterator[str]:
     """Yield a warning for each MTA-STS policy whose CNAME targets are removed by a reload."""
-    for profile, policy in old.mta_sts.items():
+    for profile, policy in POLICIES.of(old).items():
         lost = [to_text(name) for name in policy.published if not _has_records(new, name)]
         # No warning for mode none, which is the proper way to withdraw a policy (RFC 8461, section
         # 8.3).
         if not lost or policy.mode == "none":
             continue
-        successor = new.mta_sts.get(profile)
+        successor = POLICIES.of(new).get(profile)
         remedy = (
             "restore the removed names. If you renamed the profile, make each old name a CNAME to"
             " its new name. To end MTA-STS, first set `mode: none` and wait until `max_age` has"

@@ -6,6 +6,7 @@ from dataclasses import dataclass
 from typing import Final
 
 from rrdns.model.names import Name, Prefix, to_text
+from rrdns.model.settings import Section
 
 PATH: Final = "/.well-known/mta-sts.txt"
 ANNOUNCEMENT: Final[Prefix] = b"\x08_mta-sts"
@@ -44,3 +45,7 @@ class MtaSts:
         # An id has at most 32 letters and digits (section 3.1).
         ident = hashlib.sha256(self.policy.encode()).hexdigest()[:32]
         return f"v=STSv1; id={ident};"
+
+
+# The policies by the names of their profiles.
+POLICIES = Section[Mapping[str, MtaSts]]("mta_sts", {})

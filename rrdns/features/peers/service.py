@@ -34,7 +34,6 @@ from rrdns.model.settings import Config
 from rrdns.selection.overrides import OverrideResult
 from rrdns.service.component import Component
 from rrdns.service.features import Context
-from rrdns.service.overrides import name_servers
 from rrdns.service.publisher import Publisher
 from rrdns.store.saver import Saver
 from rrdns.table.table import Table
@@ -270,27 +269,24 @@ class PeerMonitor(Component):
             await watch.recheck()
         return watch.state
 
-    async def after(self, done: OverrideResult, *, is_shared: bool = False) -> OverrideResult:
+    async def after_override(self, done: OverrideResult) -> OverrideResult:
         """Check whether the peers agree with a new override, and add the findings to its result.
 
         A peer is listed if it does not respond, or gives different answers for the override's
         nodes. The wait is short, because the override is already active here. If it `is_shared`
-        through a cluster, it gets a few seconds to reach the peers. With neither peers nor a
-        cluster, the result lists the zones' name servers instead.
+        through a cluster, it gets a few seconds to reach the peers.
         """
-        if not self._watches and is_shared:
-            return done
         if not self._watches:
-            return replace(done, name_servers=name_servers(self._publisher.config))
+            return done
         queries = self._hosts_of({change.place[0] for change in done.changes})
-        until = time.monotonic() + (_OVERRIDE_SECONDS if is_shared else 0.0)
+        until = time.monotonic() + (_OVERRIDE_SECONDS if done.is_shared else 0.0)
         while True:
             results = await asyncio.gather(
                 *(self._is_unlike(each, queries) for each in self._watches)
             )
-            unlike = tuple(each for each in results if each is not None)
+            unlike = tuple(web.document(each) for each in results if each is not None)
             if not unlike or time.monotonic() >= until:
-                return replace(done, unlike=unlike)
+                return replace(done, unlike=unlike, name_servers=())
             await asyncio.sleep(_FOLLOW_SECONDS)
 
     async def difference(self, server: Endpoint, nodes: Collection[str]) -> str | None:

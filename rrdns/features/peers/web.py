@@ -1,11 +1,9 @@
-"""Peers over HTTP: a section of the status JSON, a status page table, metrics and a route."""
+"""Peers over HTTP: a section of the status JSON, a status page table, and metrics."""
 
 from collections.abc import Iterator, Sequence
 from html import escape
 from typing import Any
 
-from rrdns.config.document import Scalar
-from rrdns.config.scalars import resolver
 from rrdns.features.peers.model import PeerState, PeerStatus
 from rrdns.model.endpoints import Endpoint
 from rrdns.web.feature_status import FeatureMetric, FeatureStatus
@@ -38,11 +36,6 @@ def document(server: PeerStatus) -> Document:
             for each in server.differences
         ],
     }
-
-
-def read_servers(texts: Sequence[str]) -> list[Endpoint]:
-    """Parse a request's servers, in the format of `other_servers`; raises ValueError."""
-    return [resolver(Scalar(text, "str")) for text in texts]
 
 
 def table(entries: Sequence[Document]) -> Iterator[str]:

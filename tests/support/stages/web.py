@@ -3,13 +3,13 @@
 from collections.abc import AsyncIterator, Sequence
 from contextlib import asynccontextmanager
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Any
 
 from aiohttp import ClientSession, UnixConnector
 
 from rrdns.config.lists.claims import Lists, merged
 from rrdns.config.lists.name_validation import ListChange
-from rrdns.features.audit.web import Audit
 from rrdns.features.dnssec.rollover import UnsafeError
 from rrdns.features.peers.model import PeerState, PeerStatus
 from rrdns.features.primaries.model import HostedZoneState
@@ -68,8 +68,12 @@ class FakeBackend:
         self.orders: list[OverrideRequest] = []
         self.done = OverrideResult((), None, ())
         self.domains = FakeDomains()
-        self.audit = Audit()
-        self.signed_zones = FakeSignedZones()
+        self.features = FakeFeatures(
+            acme=SimpleNamespace(set_texts=self._set_texts),
+            alerts=SimpleNamespace(test=_test_alerts),
+            dnssec=SimpleNamespace(rollovers=FakeSignedZones()),
+            peers=SimpleNamespace(compare=_compare),
+        )
         self.texts: list[tuple[str, list[str], float]] = []
 
     def view(self) -> View:
@@ -91,23 +95,32 @@ class FakeBackend:
             return ReloadResult(self.errors, refused=not accept)
         return ReloadResult(changes=("nodes: added server3",))
 
-    async def compare(self, servers: Sequence[Endpoint]) -> Sequence[PeerStatus]:
-        return [PeerStatus(server, PeerState.SILENT, 1.0) for server in servers]
-
     async def override(self, order: OverrideRequest) -> OverrideResult:
         self.orders.append(order)
         if order.pattern.startswith("nobody"):
             raise NoSuchNodeError("no node matches")
         return self.done
 
-    async def set_texts(self, host: str, texts: list[str], seconds: float) -> dict[str, list[str]]:
+    async def _set_texts(self, host: str, texts: list[str], seconds: float) -> dict[str, list[str]]:
         if host != "mx1.example.com":
             raise RrdnsError(f"{host} is no host of this server")
         self.texts.append((host, texts, seconds))
         return {"troubles": []}
 
-    async def try_alerts(self) -> dict[str, str | None]:
-        return {"mail": None, "url": "cannot be reached"}
+
+async def _compare(servers: Sequence[Endpoint]) -> Sequence[PeerStatus]:
+    return [PeerStatus(server, PeerState.SILENT, 1.0) for server in servers]
+
+
+async def _test_alerts() -> dict[str, str | None]:
+    return {"mail": None, "url": "cannot be reached"}
+
+
+class FakeFeatures(dict):
+    """The components of features, by package name."""
+
+    async def require(self, handle):
+        return self[handle]
 
 
 class FakeSignedZones:

@@ -1,9 +1,10 @@
 """A small configuration as text, and how it is loaded."""
 
+from dataclasses import replace
 from pathlib import Path
 
 from rrdns.config.files.loader import load
-from rrdns.model.settings import Config
+from rrdns.model.settings import Config, Section
 
 BASE = """\
 nodes:
@@ -39,3 +40,8 @@ def load_text(directory: Path, text: str) -> Config:
     path = directory / "rrdns.yaml"
     path.write_text(text)
     return load(path).config
+
+
+def with_section(config: Config, section: Section, settings: object) -> Config:
+    """Return a configuration with other settings for one feature."""
+    return replace(config, sections={**config.sections, section.key: settings})

@@ -6,7 +6,7 @@ from support.machines.ports import free_port
 from support.stages.service import Stage
 
 from rrdns.config.files.loader import load
-from rrdns.features import FEATURES, Feature
+from rrdns.features.table import FEATURES, Feature
 from rrdns.service.component import Component
 from rrdns.web.concerns import Concern, Level
 from rrdns.web.exposition import Exposition
@@ -84,7 +84,7 @@ async def test_a_reload_turns_on_signing_and_transfers(stage: Stage, tmp_path):
     text = stage.path.read_text().replace("state_directory: null", f"state_directory: {state}")
     stage.path.write_text(text)
     async with stage.running() as service:
-        assert service.signed_zones is None
+        assert service.features.get("dnssec") is None
         text = text.replace("    hosts:\n", "    dnssec: true\n    hosts:\n")
         stage.path.write_text(text + "transfers: {secondaries: [{network: 127.0.0.0/8}]}\n")
         reloaded = await service.reload()

@@ -134,7 +134,9 @@ async def test_a_node_with_a_dead_filter_does_not_return_from_a_drain(tmp_path):
 
         async def request(action, **more):
             body = {"action": action, "node": "server1", **more}
-            return await service.drain(json.dumps(body).encode())
+            return await (await service.features.require("peers")).drains.run(
+                json.dumps(body).encode()
+            )
 
         async def error():
             report = await request("check", age=time.monotonic() - started)

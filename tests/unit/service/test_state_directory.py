@@ -33,8 +33,8 @@ async def test_a_directory_that_cannot_be_written_is_a_problem_until_it_can(tmp_
     part = state_directory(str(tmp_path / "missing"))
     async with AsyncExitStack() as stack:
         await part.start(stack)
-        (problem,) = part.problems()
+        (problem,) = part.state_files()
         assert "will not survive a restart" in problem.message
         (tmp_path / "missing").mkdir()
         part.inspect()
-        assert part.problems() == ()
+        assert part.state_files() == ()

@@ -24,14 +24,13 @@ class _Backend(SimpleNamespace):
 
 
 async def test_the_main_event_loop_answers() -> None:
-    backend: Any = _Backend(domains="domains", signed_zones="zones", audit="audit")
+    backend: Any = _Backend(domains="domains", features="features")
     pages: Any = PageBackend(backend, asyncio.get_running_loop())
     here = threading.get_ident()
     assert await asyncio.to_thread(pages.view) == here
     with pytest.raises(ValueError, match="a fault"):
         await asyncio.to_thread(pages.troubles)
-    assert (pages.ready, pages.domains, pages.signed_zones) == (True, "domains", "zones")
-    assert pages.audit == "audit"
+    assert (pages.ready, pages.domains, pages.features) == (True, "domains", "features")
 
 
 async def test_an_http_request_does_not_wait_for_a_stuck_loop(

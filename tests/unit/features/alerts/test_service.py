@@ -11,6 +11,7 @@ from typing import Any
 
 import pytest
 from support.waiting import until
+from support.worlds.configurations import with_section
 from support.worlds.views import cluster, host, make_view, state
 from support.worlds.views import member as member_of
 
@@ -22,7 +23,7 @@ from rrdns.features.alerts import service
 from rrdns.features.alerts import sharing as alertsharing
 from rrdns.features.alerts.channels import HookError, PartialDeliveryError
 from rrdns.features.alerts.messages import Conditions
-from rrdns.features.alerts.model import AlertSettings
+from rrdns.features.alerts.model import ALERTS, AlertSettings
 from rrdns.features.alerts.service import Alerts
 from rrdns.features.alerts.store import AlertFile
 from rrdns.features.cluster.state import Cluster
@@ -88,7 +89,7 @@ class Stage:
     def __init__(self, directory: Path | None, alerts: AlertSettings = COMMAND) -> None:
         self.view = make_view()
         self.cluster = None
-        self.config = replace(self.view.config, alerts=alerts)
+        self.config = with_section(self.view.config, ALERTS, alerts)
         self.part = Alerts(
             Publisher(self.config),  # type: ignore[arg-type]
             lambda: self.view,
@@ -314,10 +315,10 @@ async def test_a_reload_changes_the_channels(inbox: Inbox) -> None:
     async with Stage(None, AlertSettings()) as stage:
         stage.view = cluster()
         stage.part.adopt(stage.config)
-        stage.part.adopt(replace(stage.config, alerts=COMMAND))
+        stage.part.adopt(with_section(stage.config, ALERTS, COMMAND))
         await until(lambda: inbox.said == [("firing", NODE)])
         # Adding a channel does not repeat alerts that were already sent.
-        stage.part.adopt(replace(stage.config, alerts=replace(COMMAND, mail=("root",))))
+        stage.part.adopt(with_section(stage.config, ALERTS, replace(COMMAND, mail=("root",))))
         await asyncio.sleep(0.1)
         assert inbox.said == [("firing", NODE)]
         stage.part.adopt(stage.config)

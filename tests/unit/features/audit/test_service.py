@@ -8,10 +8,11 @@ from pathlib import Path
 import pytest
 from support.servers.fake_resolver import fake_resolver
 from support.waiting import until
+from support.worlds.configurations import with_section
 
 from rrdns.config.files.loader import load
 from rrdns.features.audit import service as audit_module
-from rrdns.features.audit.model import AuditSettings
+from rrdns.features.audit.model import AUDIT, AuditSettings
 from rrdns.features.audit.service import Audits
 from rrdns.features.audit.store import AuditFile
 from rrdns.model.settings import Config
@@ -63,8 +64,8 @@ def config(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Config:
 
 
 def _with(config: Config, **settings: object) -> Config:
-    audit: AuditSettings = replace(config.audit, queries_per_second=1000, **settings)  # type: ignore[arg-type]
-    return replace(config, audit=audit)
+    audit: AuditSettings = replace(AUDIT.of(config), queries_per_second=1000, **settings)  # type: ignore[arg-type]
+    return with_section(config, AUDIT, audit)
 
 
 async def test_all_domains_are_audited_once_there_is_a_resolver(

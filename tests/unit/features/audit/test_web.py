@@ -1,4 +1,5 @@
 from dataclasses import replace
+from types import SimpleNamespace
 
 from support.stages.web import FakeBackend, tcp_client
 from support.worlds.views import UNIX_NOW, cluster
@@ -48,7 +49,7 @@ def test_of_many_domains_the_worst_are_shown() -> None:
 async def test_the_audit_is_a_page_and_json() -> None:
     status = FeatureStatus(metrics=audit_module.metrics(REPORT))
     backend = FakeBackend(replace(cluster(), features=(status,)))
-    backend.audit = Audit(True, REPORT, 5)
+    backend.features["audit"] = SimpleNamespace(audit=Audit(True, REPORT, 5))
     async with tcp_client(backend) as session:
         async with session.get("/audit?domain=CUSTOMER.test") as response:
             assert response.content_type == "text/html"

@@ -1,7 +1,7 @@
 from pathlib import Path
 
 from rrdns.config.files.loader import load
-from rrdns.features.cluster.model import ClusterSettings, EtcdSettings
+from rrdns.features.cluster.model import CLUSTER, ClusterSettings, EtcdSettings
 
 CONFIGURATION = """\
 nodes: {server1: {primary: 192.0.2.11}}
@@ -21,7 +21,7 @@ cluster:
 def test_cluster_paths_are_relative_to_the_configuration(tmp_path: Path) -> None:
     path = tmp_path / "rrdns.yaml"
     path.write_text(CONFIGURATION)
-    assert load(path).config.cluster == ClusterSettings(
+    assert CLUSTER.of(load(path).config) == ClusterSettings(
         EtcdSettings(
             ("https://192.0.2.1:2379",),
             ca=str(tmp_path / "ca.pem"),

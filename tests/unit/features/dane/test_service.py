@@ -4,6 +4,7 @@ import time
 from collections.abc import AsyncIterator
 from contextlib import AsyncExitStack
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 from support.waiting import until
@@ -34,7 +35,7 @@ zones: {{example.com: {{hosts: {{mx1: {{role: primary, tlsa: [{records}]}}}}}}}}
 async def started(config: Config, stack: AsyncExitStack) -> TlsaAges:
     publisher = Publisher(config)
     state_directory = StateDirectory(publisher)
-    part = TlsaAges(publisher, state_directory)
+    part = TlsaAges(publisher, state_directory, SimpleNamespace(states={}))
     await state_directory.start(stack)
     await part.start(stack)
     return part
@@ -42,8 +43,8 @@ async def started(config: Config, stack: AsyncExitStack) -> TlsaAges:
 
 @pytest.fixture
 async def stack() -> AsyncIterator[AsyncExitStack]:
-    async with AsyncExitStack() as made:
-        yield made
+    async with AsyncExitStack() as stack:
+        yield stack
 
 
 async def test_records_keep_the_time_at_which_a_reload_added_them(

@@ -7,7 +7,6 @@ from support.wire.metrics_page import samples
 from support.worlds.views import UNIX_NOW, host, make_view, member, state
 
 from rrdns.features.dane import web
-from rrdns.features.dane.web import table
 from rrdns.model.targets import Check, Dane, ProbeResult, Reason, TargetKey, TlsaRecords, Verdict
 from rrdns.web.status import status
 from rrdns.web.view import View
@@ -16,7 +15,13 @@ OLD, NEW = b"\3\1\1old", b"\3\1\1new"
 KEY = TargetKey("192.0.2.11", 25, Check.STARTTLS)
 
 
-def seen(*fitting: bytes, dane: Dane = Dane.WARN, age: float = 0.0, compared: bool = True) -> View:
+def seen(
+    *fitting: bytes,
+    dane: Dane = Dane.WARN,
+    age: float = 0.0,
+    compared: bool = True,
+    checked: bool = True,
+) -> View:
     """Return a state in which a node matches the TLSA records `fitting`; NEW is `age` s old."""
     mx1 = host(
         "mx1.example.com.",
@@ -25,12 +30,14 @@ def seen(*fitting: bytes, dane: Dane = Dane.WARN, age: float = 0.0, compared: bo
     )
     mx2 = host("mx2.example.com.", *mx1.members)
     tlsa = (TlsaRecords("mx1.example.com", fitting),) if compared else ()
-    view = make_view(
-        replace(mx1, tlsa=(OLD, NEW)),
-        mx2,
-        states={KEY: state(Verdict.UP, ProbeResult(Reason.OK, tlsa=tlsa))},
-    )
-    return replace(view, features=(web.status(view.config, {(mx1.name, NEW): UNIX_NOW - age}),))
+    states = {KEY: state(Verdict.UP, ProbeResult(Reason.OK, tlsa=tlsa))} if checked else {}
+    view = make_view(replace(mx1, tlsa=(OLD, NEW)), mx2, states=states)
+    since = {(mx1.name, NEW): UNIX_NOW - age}
+    return replace(view, features=(web.status(view.config, states, since, UNIX_NOW),))
+
+
+def table(view: View) -> str:
+    return "".join(view.features[0].html(UNIX_NOW))
 
 
 @pytest.mark.parametrize(
@@ -43,7 +50,7 @@ def seen(*fitting: bytes, dane: Dane = Dane.WARN, age: float = 0.0, compared: bo
         (seen(), "mismatch", 2),
         (seen(b"gone"), "mismatch", 2),
         (seen(compared=False), "none", None),
-        (replace(seen(OLD), states={}), "none", None),
+        (seen(OLD, checked=False), "none", None),
     ],
     ids=["old", "both", "too-early", "known", "neither", "removed", "no-certificate", "no-probe"],
 )
@@ -62,12 +69,12 @@ def test_unchecked_nodes_have_no_samples() -> None:
 
 
 def test_the_status_page_shows_mismatches_first() -> None:
-    assert not "".join(table(seen(OLD, dane=Dane.OFF)))
-    page = "".join(table(seen()))
+    assert not table(seen(OLD, dane=Dane.OFF))
+    page = table(seen())
     assert '<td>mx1.example.com</td><td data-label="node">server1</td>' in page
     assert '<td data-label="address">192.0.2.11</td>' in page
     assert '<span class="state down">mismatch</span>' in page
-    assert '<span class="state up">match</span>' in "".join(table(seen(OLD)))
+    assert '<span class="state up">match</span>' in table(seen(OLD))
 
 
 def test_the_status_has_the_records_and_their_age() -> None:

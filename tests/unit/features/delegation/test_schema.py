@@ -1,7 +1,7 @@
 import pytest
 
 from rrdns.config.files.loader import load
-from rrdns.features.delegation.model import MonitorSettings
+from rrdns.features.delegation.model import MONITOR, MonitorSettings
 from rrdns.model.endpoints import Endpoint
 
 
@@ -20,4 +20,4 @@ nodes: {{filter1: 192.0.2.11}}
 delegated: {{nameservers: [ns1.example.com], hosts: [mx1.example.com]}}
 monitor_delegation: {value}
 """)
-    assert load(path).config.monitor_delegation == settings
+    assert MONITOR.of(load(path).config) == settings

@@ -5,6 +5,7 @@ from support.worlds.tables import configure
 
 from rrdns.config.files.loader import load
 from rrdns.features.mta_sts.config import lost_names
+from rrdns.features.mta_sts.model import POLICIES
 from rrdns.model.errors import ConfigError
 from rrdns.model.names import from_text
 from rrdns.model.rrtypes import CNAME, TXT
@@ -27,13 +28,13 @@ domains: [{profile: Default, names: [shop.test]}]
 """
 
 
-def made(health="{}", records="{}"):
+def configuration(health="{}", records="{}"):
     return CONFIGURATION.replace("HEALTH", health).replace("RECORDS", records)
 
 
 def test_our_zone_announces_the_policy_and_domains_point_to_it():
-    config = configure(made())
-    policy = config.mta_sts["Default"]
+    config = configure(configuration())
+    policy = POLICIES.of(config)["Default"]
     announcement, web_host = policy.leads.values()
     assert announcement == from_text("default._mta-sts.example.com.")
     assert web_host == from_text("default.mta-sts.example.com.")
@@ -48,16 +49,16 @@ def test_our_zone_announces_the_policy_and_domains_point_to_it():
 
 
 def test_customers_records_stay_when_the_web_server_moves():
-    config = configure(made().replace("max_age: 1d", "max_age: 1d, host: web.example.net"))
-    web_host = config.mta_sts["Default"].leads[b"\x07mta-sts"]
+    config = configure(configuration().replace("max_age: 1d", "max_age: 1d, host: web.example.net"))
+    web_host = POLICIES.of(config)["Default"].leads[b"\x07mta-sts"]
     assert web_host == from_text("default.mta-sts.example.com.")
     owner = web_host.removesuffix(APEX)
-    found = config.zones[APEX].contents.rrsets[owner][CNAME].rdatas
-    assert found == (from_text("web.example.net."),)
+    targets = config.zones[APEX].contents.rrsets[owner][CNAME].rdatas
+    assert targets == (from_text("web.example.net."),)
 
 
 def test_an_operators_own_records_stay():
-    config = configure(made(records="{_mta-sts: {type: TXT, value: v=STSv1; id=1}}"))
+    config = configure(configuration(records="{_mta-sts: {type: TXT, value: v=STSv1; id=1}}"))
     assert TXT in config.profiles["Default"].contents.rrsets[b"\x08_mta-sts"]
 
 
@@ -68,21 +69,21 @@ def test_enforcing_needs_checked_certificates(tmp_path):
         ("{check: starttls}", True),
         ("{check: starttls, verify: true}", False),
     ):
-        path.write_text(made(health))
-        found = [each for each in load(path).problems if "certificates" in each.message]
-        assert bool(found) == warned
+        path.write_text(configuration(health))
+        warnings = [each for each in load(path).problems if "certificates" in each.message]
+        assert bool(warnings) == warned
 
 
 def test_without_mta_sts_there_is_nothing():
-    plain = "".join(line for line in made().splitlines(True) if "mta_sts" not in line)
+    plain = "".join(line for line in configuration().splitlines(True) if "mta_sts" not in line)
     config = configure(plain)
-    assert config.mta_sts == {}
+    assert POLICIES.of(config) == {}
     assert b"\x08_mta-sts" not in config.profiles["Default"].contents.rrsets
 
 
 def test_nothing_more_is_said_where_the_mx_cannot_be_read(tmp_path):
     path = tmp_path / "rrdns.yaml"
-    path.write_text(made().replace("10 mx1.example.com, 20 mx2.example.com", "10 mx1 mx2"))
+    path.write_text(configuration().replace("10 mx1.example.com, 20 mx2.example.com", "10 mx1 mx2"))
     with pytest.raises(ConfigError) as caught:
         load(path)
     assert [each.message for each in caught.value.problems if "mta_sts" in each.message] == []
@@ -96,15 +97,15 @@ def messages(tmp_path, text):
 
 def test_a_record_that_hides_the_id_is_warned_of(tmp_path):
     own = "{type: TXT, value: v=STSv1; id=1}"
-    assert "hides the TXT record" not in messages(tmp_path, made())
-    in_profile = made(records=f"{{_mta-sts: {own}}}")
+    assert "hides the TXT record" not in messages(tmp_path, configuration())
+    in_profile = configuration(records=f"{{_mta-sts: {own}}}")
     assert "at _mta-sts in the profile hides the TXT record" in messages(tmp_path, in_profile)
-    in_zone = made().replace("    hosts:", f"    records: {{default._mta-sts: {own}}}\n    hosts:")
+    in_zone = configuration().replace("    hosts:", f"    records: {{default._mta-sts: {own}}}\n    hosts:")
     assert "at default._mta-sts.example.com. hides the TXT record" in messages(tmp_path, in_zone)
 
 
 def test_an_overlay_that_withholds_the_records_is_mentioned(tmp_path):
-    text = made().replace("    mta_sts:", "    overlay: [records]\n    mta_sts:")
+    text = configuration().replace("    mta_sts:", "    overlay: [records]\n    mta_sts:")
     assert (
         "hosted zones get no MTA-STS records: the profile's `overlay` does not include mx"
         in messages(tmp_path, text)
@@ -113,7 +114,7 @@ def test_an_overlay_that_withholds_the_records_is_mentioned(tmp_path):
 
 def test_the_nodes_of_a_fallback_need_checked_certificates_too(tmp_path):
     spare = "spare: {addresses: [192.0.2.99], health: {verify: false}}"
-    text = made("{check: starttls, verify: true}").replace(
+    text = configuration("{check: starttls, verify: true}").replace(
         "mx2: {role: primary}", f"mx2: {{role: primary, fallback: spare}}, {spare}"
     )
     assert "the certificates of mx2.example.com., and" in messages(tmp_path, text)
@@ -144,8 +145,8 @@ def test_the_names_survive_another_mx_order_and_get_the_new_id():
     swapped = DELEGATED.replace("10 mx1", "30 mx1")
     assert warnings(DELEGATED, swapped) == []
     config = configure(swapped)
-    record = config.mta_sts["default"].record
-    assert record != configure(DELEGATED).mta_sts["default"].record
+    record = POLICIES.of(config)["default"].record
+    assert record != POLICIES.of(configure(DELEGATED))["default"].record
     for zone in config.zones.values():
         [text] = zone.contents.rrsets[b"\x07default\x08_mta-sts"][TXT].rdatas
         assert text[1:].decode() == record
@@ -162,15 +163,15 @@ def test_a_retired_host_is_warned_of():
 
 
 def test_a_renamed_profile_is_warned_of_unless_the_old_names_are_kept():
-    renamed = made().replace("Default", "gold")
-    [warning] = warnings(made(), renamed)
+    renamed = configuration().replace("Default", "gold")
+    [warning] = warnings(configuration(), renamed)
     assert "warning: default._mta-sts.example.com., default.mta-sts.example.com. no" in warning
     aliases = "".join(
         f"      default.{owner}: {{type: CNAME, value: gold.{owner}.example.com}}\n"
         for owner in ("_mta-sts", "mta-sts")
     )
     assert (
-        warnings(made(), renamed.replace("    hosts:", f"    records:\n{aliases}    hosts:")) == []
+        warnings(configuration(), renamed.replace("    hosts:", f"    records:\n{aliases}    hosts:")) == []
     )
 
 

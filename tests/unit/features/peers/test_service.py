@@ -1,6 +1,7 @@
 """Tests a server with a peer: differences, overrides, reloads, and skipping its own address."""
 
 import asyncio
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -43,8 +44,8 @@ async def test_a_drain_and_a_forgotten_reload_are_reported(
             assert service.features.get("peers").states[0].state is PeerState.SAME
 
             done = await service.override(OverrideRequest("server2", Verdict.DOWN))
-            assert [(each.endpoint, each.state) for each in done.unlike] == [
-                (other.endpoint, PeerState.DIFFERS)
+            assert [(each["address"], each["port"], each["state"]) for each in done.unlike] == [
+                (other.endpoint.address, other.endpoint.port, PeerState.DIFFERS)
             ]
             await until(
                 lambda: service.features.get("peers").states[0].differences, "it is asked at once"
@@ -70,7 +71,7 @@ async def test_a_drain_and_a_forgotten_reload_are_reported(
                 lambda: len(service.features.get("peers").states[0].differences) == 3,
                 "after a reload",
             )
-            (asked,) = await service.compare([other.endpoint])
+            (asked,) = await service.features.get("peers").compare([other.endpoint])
             assert {(each.kind, each.name) for each in asked.differences} == {
                 (Kind.HOST, "mx1.example.com"),
                 (Kind.DOMAIN, "new.test"),
@@ -126,7 +127,7 @@ async def test_without_others_the_names_of_all_servers_are_reported(stage: Stage
         done = await service.override(OverrideRequest("server2", Verdict.DOWN))
         assert done.name_servers == ("ns1.example.com", "ns2.example.com")
         with pytest.raises(ValueError, match="no peer to compare with"):
-            await service.compare([])
+            await (await service.features.require("peers")).compare([])
 
 
 async def test_a_server_that_is_away_is_reported_with_the_override(
@@ -137,7 +138,7 @@ async def test_a_server_that_is_away_is_reported_with_the_override(
     _name(stage.path, Endpoint("127.53.9.9", 5353))
     async with stage.running() as service:
         done = await service.override(OverrideRequest("server2", Verdict.DOWN))
-        assert [each.state for each in done.unlike] == [PeerState.SILENT]
+        assert [each["state"] for each in done.unlike] == [PeerState.SILENT]
 
 
 async def test_an_override_of_a_cluster_gets_time_to_arrive(
@@ -149,17 +150,16 @@ async def test_an_override_of_a_cluster_gets_time_to_arrive(
         _name(stage.path, other.endpoint)
         async with stage.running() as service:
             done = await service.override(OverrideRequest("server2", Verdict.DOWN))
+            shared = replace(done, is_shared=True)
             monkeypatch.setattr(others, "_OVERRIDE_SECONDS", 0.1)
-            late = await service.features.get("peers").after(done, is_shared=True)
+            late = await service.features.get("peers").after_override(shared)
             # Check only the count: on a busy machine, the peer may be listed as not responding
             # instead of as differing.
             assert len(late.unlike) == 1
             monkeypatch.setattr(others, "_OVERRIDE_SECONDS", 60.0)
-            waiting = asyncio.create_task(service.features.get("peers").after(done, is_shared=True))
+            waiting = asyncio.create_task(service.features.get("peers").after_override(shared))
             await asyncio.sleep(0.05)
             other.snapshot = service.publisher.table.snapshot
             assert (await waiting).unlike == ()
             monkeypatch.setattr(service.features.get("peers"), "_watches", {})
-            assert (
-                await service.features.get("peers").after(done, is_shared=True)
-            ).name_servers == ()
+            assert (await service.features.get("peers").after_override(shared)).name_servers == ()

@@ -1,9 +1,10 @@
 """Tests peers on the status page, in metrics, and in API requests."""
 
-import pytest
+from support.stages.web import FakeBackend, control_client
+from support.worlds.views import cluster
 
 from rrdns.features.peers.model import Difference, Kind, PeerState, PeerStatus
-from rrdns.features.peers.web import document, metrics, read_servers, table
+from rrdns.features.peers.web import document, metrics, table
 from rrdns.model.endpoints import Endpoint
 
 DIFFERS = PeerStatus(
@@ -34,10 +35,15 @@ def test_each_thing_that_differs_has_a_series_of_its_own() -> None:
     assert rows == {("203.0.113.53:53", about): 1 for about in ("192.0.2.11", "domains")}
 
 
-def test_servers_of_a_request_are_written_as_in_the_configuration() -> None:
-    assert read_servers(["203.0.113.53", "[::1]:5353"]) == [
-        Endpoint("203.0.113.53", 53),
-        Endpoint("::1", 5353),
-    ]
-    with pytest.raises(ValueError, match="is not an IP address"):
-        read_servers(["ns1.example.com"])
+async def test_servers_of_a_request_are_written_as_in_the_configuration(tmp_path) -> None:
+    async with control_client(FakeBackend(cluster()), tmp_path) as session:
+        both = [("server", "203.0.113.53"), ("server", "[::1]:5353")]
+        async with session.get("/api/v1/compare", params=both) as response:
+            peers = (await response.json())["other_servers"]
+        assert [(each["address"], each["port"]) for each in peers] == [
+            ("203.0.113.53", 53),
+            ("::1", 5353),
+        ]
+        async with session.get("/api/v1/compare?server=ns1.example.com") as response:
+            assert response.status == 400
+            assert "is not an IP address" in (await response.json())["error"]

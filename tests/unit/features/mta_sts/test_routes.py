@@ -6,11 +6,12 @@ from threading import Event
 
 import pytest
 from support.stages.web import FakeBackend, tcp_client
+from support.worlds.configurations import with_section
 from support.worlds.tables import configure
 from support.worlds.views import cluster
 
-from rrdns.features.audit.model import AuditSettings
-from rrdns.features.mta_sts import web as mtasts
+from rrdns.features.audit.model import AUDIT, AuditSettings
+from rrdns.features.mta_sts import routes as mtasts
 
 CONFIGURATION = """
 nodes: {server1: {primary: 192.0.2.11}}
@@ -58,7 +59,7 @@ def backend(tmp_path):
         "our-mx.test.db": ZONE.replace("whole", "our-mx") + "@ 60 MX 1 MX1.example.com.\n",
     }
     config = configure(CONFIGURATION, files)
-    config = replace(config, audit=AuditSettings(domains_file=str(customers)))
+    config = with_section(config, AUDIT, AuditSettings(domains_file=str(customers)))
     return FakeBackend(replace(cluster(), config=config))
 
 
@@ -91,7 +92,7 @@ async def test_the_policy_of_a_domain(backend, host, mode):
 
 
 async def test_the_list_of_customers_is_read_again_when_it_changed(backend):
-    path = Path(backend.now.config.audit.domains_file)
+    path = Path(AUDIT.of(backend.now.config).domains_file)
     async with tcp_client(backend) as client:
 
         async def ask(domain):

@@ -6,12 +6,14 @@ from contextlib import suppress
 from pathlib import Path
 
 from rrdns.config.files.reading import read_bytes
-from rrdns.features.mta_sts.model import HOST, PATH, MtaSts
+from rrdns.features.audit.model import AUDIT
+from rrdns.features.mta_sts.model import HOST, PATH, POLICIES, MtaSts
 from rrdns.model.default_profile import default_profile
 from rrdns.model.names import Name, from_text
 from rrdns.model.rrtypes import MX
 from rrdns.model.settings import Config
 from rrdns.process.threads import run_in_thread
+from rrdns.web.backend import Site
 from rrdns.web.replies import Reply, text_reply
 from rrdns.web.routes import Request, Routes
 
@@ -38,25 +40,26 @@ class _Policies:
         except ValueError:
             return None
         domain = name.removeprefix(HOST)
-        if domain == name or not config.mta_sts:
+        policies = POLICIES.of(config)
+        if domain == name or not policies:
             return None
         if (profile := config.profile_of(domain)) is not None:
-            policy = config.mta_sts.get(profile.name)
+            policy = policies.get(profile.name)
             return policy if policy is not None and _names_an_mx(policy, config, domain) else None
-        if config.audit.domains_file is None:
+        if AUDIT.of(config).domains_file is None:
             return None
         if self._reading is None or self._reading.done():
             self._reading = asyncio.ensure_future(run_in_thread(self._read, config))
         await asyncio.wait([self._reading], timeout=_PATIENCE_SECONDS)
         # A domain that is listed without a profile gets the default profile.
         named = self._listed.get(domain, "") or default_profile(config.profiles) or ""
-        return config.mta_sts.get(named) if domain in self._listed else None
+        return policies.get(named) if domain in self._listed else None
 
     def _read(self, config: Config) -> None:
         """Read the list of customers if it has changed."""
         from rrdns.features.audit.input_files import read_domains
 
-        file = Path(config.audit.domains_file or "")
+        file = Path(AUDIT.of(config).domains_file or "")
         with suppress(OSError):
             about = file.stat()
             stamp = file, about.st_ino, about.st_size, about.st_mtime_ns, tuple(config.profiles)
@@ -74,22 +77,23 @@ def _names_an_mx(policy: MtaSts, config: Config, domain: Name) -> bool:
     return mx is not None and any(rdata[2:].lower() in policy.exchanges for rdata in mx.rdatas)
 
 
-def add_mta_sts_routes(routes: Routes, config: Callable[[], Config]) -> None:
+def add_routes(routes: Routes, site: Site) -> None:
     """Add two routes: one serves the policy for the Host header, one says whether it exists."""
-    policies = _Policies(config)
+    policies = _Policies(lambda: site.backend.view().config)
 
     async def policy(request: Request) -> Reply:
         host = request.headers.get("host", "").partition(":")[0]
-        found = await policies.find(host)
-        if found is None:
+        mta_sts = await policies.find(host)
+        if mta_sts is None:
             # Echo the host name, so that the operator sees if a reverse proxy replaced the Host
             # header.
             return text_reply(f"there is no policy for the name {host!a}\n", status=404)
-        return text_reply(found.policy)
+        return text_reply(mta_sts.policy)
 
     async def ask(request: Request) -> Reply:
         is_ours = await policies.find(request.parameter("domain") or "") is not None
         return text_reply("yes\n") if is_ours else text_reply("no\n", status=404)
 
     routes["GET", PATH] = policy
+    routes.public.add(PATH)
     routes["GET", ASK_PATH] = ask

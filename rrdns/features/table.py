@@ -1,0 +1,92 @@
+"""The table of optional features: configuration key -> package.
+
+To add a feature, add a package here and a row to `FEATURES`. The core finds the feature's modules
+by their names:
+
+- `service.py` is imported when a start or a reload first meets the feature's key. Its function
+  `create(context)` returns the feature's `Component` (see `rrdns.service.component`). A feature
+  without that function has no component, and the core calls it through hooks only.
+- `routes.py` has `add_routes(routes, site)`, and `web.py` has `metrics()`. The row's `always` names
+  them, because these routes and metrics exist even if the feature is unused.
+"""
+
+from collections.abc import Callable
+from importlib import import_module
+from types import ModuleType
+from typing import Literal, NamedTuple
+
+from rrdns.features.alerts.model import ALERTS
+from rrdns.features.audit.model import AUDIT
+from rrdns.features.cluster.model import CLUSTER
+from rrdns.features.delegation.model import MONITOR
+from rrdns.features.mta_sts.model import POLICIES
+from rrdns.model.settings import Config
+
+
+class Feature(NamedTuple):
+    """One row of the table of optional features.
+
+    - `key` is the configuration key that turns the feature on.
+    - `is_used` returns whether a Config has that key.
+    - `entry` is the module that a server imports for the feature.
+    - `starts_early` starts the feature's component before DNS queries are served.
+    - `state_file` names a file of the state directory. If that file exists, startup loads the
+      feature even without its key, so that the file is checked and updated.
+    """
+
+    key: str
+    package: str
+    is_used: Callable[[Config], bool]
+    entry: str = "service"
+    starts_early: bool = False
+    state_file: str | None = None
+    always: tuple[str, ...] = ()
+
+    def module(self, name: str) -> ModuleType:
+        """Import a module of the feature's package. This reads files, so it can block."""
+        return import_module(f"{__package__}.{self.package}.{name}")
+
+
+def _has_acme_key(config: Config) -> bool:
+    return config.transfers is not None and config.transfers.acme is not None
+
+
+def _receives_notify(config: Config) -> bool:
+    # The feature `primaries` is also loaded if only `transfers` is set, because it logs NOTIFY
+    # messages that have a wrong TSIG key.
+    return bool(config.intake.feeds) or config.transfers is not None
+
+
+def _has_tlsa(config: Config) -> bool:
+    return any(host.tlsa for host in config.hosts())
+
+
+_ROUTES, _WEB, _BOTH = ("routes",), ("web",), ("routes", "web")
+# Components start in this order, so a feature comes after the features that it uses.
+FEATURES = (
+    Feature("dnssec", "dnssec", lambda config: bool(config.signed),
+            entry="component", starts_early=True, state_file="dnssec.json", always=_BOTH),
+    Feature("zones.*.hosts.*.tlsa", "dane", _has_tlsa,
+            starts_early=True, state_file="tlsa.json", always=_WEB),
+    Feature("cluster", "cluster", lambda config: CLUSTER.of(config) is not None,
+            starts_early=True, always=_WEB),
+    Feature("transfers", "secondaries", lambda config: config.transfers is not None, always=_WEB),
+    Feature("acme", "acme", _has_acme_key, always=_ROUTES),
+    Feature("domains.*.primaries", "primaries", _receives_notify),
+    Feature("domains.*.zone_files", "whole_zones", lambda config: any(config.whole_zones()),
+            state_file="zone-files.sqlite"),
+    Feature("audit", "audit", lambda config: AUDIT.of(config).resolver is not None, always=_BOTH),
+    Feature("peers", "peers", lambda config: bool(config.other_servers or config.peer_secret),
+            state_file="others.json", always=_BOTH),
+    Feature("monitor_delegation", "delegation", lambda config: MONITOR.of(config) is not None),
+    Feature("alerts", "alerts", lambda config: ALERTS.of(config) != ALERTS.default, always=_ROUTES),
+    Feature("domains.*", "domain_sources", lambda config: bool(config.sources.others),
+            entry="polling"),
+    Feature("profiles.*.mta_sts", "mta_sts", lambda config: bool(POLICIES.of(config)),
+            entry="config", always=_ROUTES),
+)  # fmt: skip
+
+
+def permanent_modules(name: Literal["routes", "web"]) -> list[ModuleType]:
+    """Import the modules of this name that a server has even if their features are unused."""
+    return [feature.module(name) for feature in FEATURES if name in feature.always]
