@@ -1,6 +1,6 @@
 """Types that define metric families, whose samples are read at scrape time."""
 
-from collections.abc import Callable, Collection, Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
@@ -24,26 +24,6 @@ class Scrape:
 
 Row = tuple[Sequence[str], float]
 Rows = Iterable[Row]
-
-# The samples of a metric for one node address, as (label value, sample value). The label value
-# belongs to the metric's one extra label besides node, role, address and port; it is "" if there is
-# no extra label.
-Samples = Collection[tuple[str, float]]
-TargetSampler = Callable[[TargetUse], Samples]
-
-
-@dataclass(frozen=True)
-class PerTarget:
-    """Builds the samples of a metric that is reported for each node address."""
-
-    sampler: Callable[[Scrape], TargetSampler]
-
-    def __call__(self, scrape: Scrape) -> Rows:
-        """Yield the label values and the value of each sample, as `Family.rows` requires."""
-        sample = self.sampler(scrape)
-        for use in scrape.uses:
-            for word, value in sample(use):
-                yield (*use.labels, word) if word else use.labels, value
 
 
 @dataclass(frozen=True)

@@ -5,25 +5,15 @@ scrape, and `exposition.py` encodes them. The counters themselves are kept by th
 the counted work.
 """
 
-from collections.abc import Callable
+from collections.abc import Iterator
 
 from rrdns import __version__
 from rrdns.features.table import permanent_modules
 from rrdns.model.names import to_text
-from rrdns.model.targets import Check, ProbeResult, Reason, Verdict
+from rrdns.model.targets import Check, ProbeResult, Reason, TargetKey, Verdict
 from rrdns.web.certificate_metrics import CERTIFICATE_FAMILIES
 from rrdns.web.check_results import CHECK_FAMILIES
-from rrdns.web.metric_family import (
-    TARGET,
-    Family,
-    PerTarget,
-    Rows,
-    Samples,
-    Scrape,
-    TargetSampler,
-    from_feature,
-    single,
-)
+from rrdns.web.metric_family import TARGET, Family, Rows, Scrape, from_feature, single
 from rrdns.web.source_metrics import SOURCE_FAMILIES
 from rrdns.web.state_files import STATE_FILE_FAMILIES
 from rrdns.web.view import TargetUse, View, exceptions, is_flapping, selections
@@ -39,7 +29,7 @@ _FAILURES = (
     Reason.TLS,
     Reason.LOCAL,
 )
-_NO_FAILURES = tuple((str(reason), 0) for reason in _FAILURES)
+_NO_FAILURES = dict.fromkeys(_FAILURES, 0)
 
 
 def _build_info(scrape: Scrape) -> Rows:
@@ -62,52 +52,37 @@ def _leads(scrape: Scrape) -> Rows:
                 yield key, 0
 
 
-@PerTarget
-def _node_healthy(scrape: Scrape) -> TargetSampler:
-    view = scrape.view
-
-    def samples(use: TargetUse) -> Samples:
-        if forced := use.override(view):
-            return (("", forced[1].state is Verdict.UP),)
-        return (("", view.assessment(use.target).counts_as_healthy),)
-
-    return samples
+def _node_healthy(scrape: Scrape) -> Rows:
+    for use in scrape.uses:
+        if forced := use.override(scrape.view):
+            yield use.labels, forced[1].state is Verdict.UP
+        else:
+            yield use.labels, scrape.view.assessment(use.target).counts_as_healthy
 
 
-@PerTarget
-def _node_override(scrape: Scrape) -> TargetSampler:
-    def samples(use: TargetUse) -> Samples:
-        forced = use.override(scrape.view)
-        return ((str(forced[1].state), 1),) if forced else ()
-
-    return samples
+def _node_override(scrape: Scrape) -> Rows:
+    for use in scrape.uses:
+        if forced := use.override(scrape.view):
+            yield (*use.labels, str(forced[1].state)), 1
 
 
-@PerTarget
-def _node_in_rotation(scrape: Scrape) -> TargetSampler:
-    return lambda use: (("", use in scrape.in_rotation),)
+def _node_in_rotation(scrape: Scrape) -> Rows:
+    return ((use.labels, use in scrape.in_rotation) for use in scrape.uses)
 
 
-@PerTarget
-def _node_unchecked(scrape: Scrape) -> TargetSampler:
-    view = scrape.view
-
-    def samples(use: TargetUse) -> Samples:
-        unknown = view.assessment(use.target).verdict is Verdict.UNKNOWN
-        return (("", unknown and use.override(view) is None),)
-
-    return samples
+def _node_unchecked(scrape: Scrape) -> Rows:
+    for use in scrape.uses:
+        is_unknown = scrape.view.assessment(use.target).verdict is Verdict.UNKNOWN
+        yield use.labels, is_unknown and use.override(scrape.view) is None
 
 
-@PerTarget
-def _node_flapping(scrape: Scrape) -> TargetSampler:
-    return lambda use: (("", is_flapping(scrape.view, use.target)),)
+def _node_flapping(scrape: Scrape) -> Rows:
+    return ((use.labels, is_flapping(scrape.view, use.target)) for use in scrape.uses)
 
 
-@PerTarget
-def _node_held_out(scrape: Scrape) -> TargetSampler:
+def _node_held_out(scrape: Scrape) -> Rows:
     held_out = exceptions(scrape.view).held_out
-    return lambda use: (("", use in held_out),)
+    return ((use.labels, use in held_out) for use in scrape.uses)
 
 
 def _host_failopen(scrape: Scrape) -> Rows:
@@ -120,58 +95,41 @@ def _host_degraded(scrape: Scrape) -> Rows:
         yield (to_text(host.name), str(selection.family)), selection.degraded
 
 
-def _of_last_probe(scrape: Scrape, sampler: Callable[[ProbeResult], Samples]) -> TargetSampler:
-    states = scrape.view.states
-
-    def samples(use: TargetUse) -> Samples:
-        state = states.get(use.target.key)
-        return () if state is None or state.fast.last is None else sampler(state.fast.last)
-
-    return samples
+def _last_probes(scrape: Scrape) -> Iterator[tuple[TargetUse, ProbeResult]]:
+    for use in scrape.uses:
+        state = scrape.view.states.get(use.target.key)
+        if state is not None and state.fast.last is not None:
+            yield use, state.fast.last
 
 
-@PerTarget
-def _probe_success(scrape: Scrape) -> TargetSampler:
-    return _of_last_probe(scrape, lambda last: (("", last.ok),))
+def _probe_success(scrape: Scrape) -> Rows:
+    return ((use.labels, last.ok) for use, last in _last_probes(scrape))
 
 
-@PerTarget
-def _probe_duration(scrape: Scrape) -> TargetSampler:
-    return _of_last_probe(scrape, lambda last: last.seconds.items())
+def _probe_duration(scrape: Scrape) -> Rows:
+    for use, last in _last_probes(scrape):
+        for phase, seconds in last.seconds.items():
+            yield (*use.labels, phase), seconds
 
 
-@PerTarget
-def _probe_failures(scrape: Scrape) -> TargetSampler:
-    counts = scrape.view.probe_failures
-    failed = {key for key, _ in counts}
-
-    def samples(use: TargetUse) -> Samples:
-        key = use.target.key
-        # Shortcut for the many targets that have never failed.
-        if key not in failed:
-            return () if use.target.settings.check is Check.NONE else _NO_FAILURES
-        return [
-            (str(reason), counts.get((key, reason), 0))
-            for reason in Reason
-            if reason in _FAILURES or (key, reason) in counts
-        ]
-
-    return samples
+def _probe_failures(scrape: Scrape) -> Rows:
+    counts: dict[TargetKey, dict[Reason, int]] = {}
+    for (key, reason), count in scrape.view.probe_failures.items():
+        counts.setdefault(key, {})[reason] = count
+    for use in scrape.uses:
+        if use.target.settings.check is not Check.NONE or use.target.key in counts:
+            for reason, count in (_NO_FAILURES | counts.get(use.target.key, {})).items():
+                yield (*use.labels, str(reason)), count
 
 
-@PerTarget
-def _probe_age(scrape: Scrape) -> TargetSampler:
-    states, now = scrape.view.states, scrape.view.monotonic_now
-
-    def samples(use: TargetUse) -> Samples:
-        state = states.get(use.target.key)
-        if state is None or use.target.settings.check is Check.NONE:
-            return ()
-        # Report an age even before the first result, so that an alert notices a check that never
-        # finishes.
-        return (("", now - (state.since if state.fast.last_at is None else state.fast.last_at)),)
-
-    return samples
+def _probe_age(scrape: Scrape) -> Rows:
+    for use in scrape.uses:
+        state = scrape.view.states.get(use.target.key)
+        if state is not None and use.target.settings.check is not Check.NONE:
+            # Report an age even before the first result, so that an alert notices a check that
+            # never finishes.
+            last_at = state.since if state.fast.last_at is None else state.fast.last_at
+            yield use.labels, scrape.view.monotonic_now - last_at
 
 
 FAMILIES: tuple[Family, ...] = (

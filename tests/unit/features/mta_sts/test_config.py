@@ -100,7 +100,9 @@ def test_a_record_that_hides_the_id_is_warned_of(tmp_path):
     assert "hides the TXT record" not in messages(tmp_path, configuration())
     in_profile = configuration(records=f"{{_mta-sts: {own}}}")
     assert "at _mta-sts in the profile hides the TXT record" in messages(tmp_path, in_profile)
-    in_zone = configuration().replace("    hosts:", f"    records: {{default._mta-sts: {own}}}\n    hosts:")
+    in_zone = configuration().replace(
+        "    hosts:", f"    records: {{default._mta-sts: {own}}}\n    hosts:"
+    )
     assert "at default._mta-sts.example.com. hides the TXT record" in messages(tmp_path, in_zone)
 
 
@@ -171,7 +173,10 @@ def test_a_renamed_profile_is_warned_of_unless_the_old_names_are_kept():
         for owner in ("_mta-sts", "mta-sts")
     )
     assert (
-        warnings(configuration(), renamed.replace("    hosts:", f"    records:\n{aliases}    hosts:")) == []
+        warnings(
+            configuration(), renamed.replace("    hosts:", f"    records:\n{aliases}    hosts:")
+        )
+        == []
     )
 
 
