@@ -32,12 +32,12 @@ class Chain(NamedTuple):
 
 def read_chain(ders: Sequence[bytes]) -> Chain:
     """Read certificates in DER, the peer's own first; unreadable ones are skipped."""
-    found = [validity for der in ders if (validity := _validity(der)) is not None]
-    return Chain(_names(ders[0]) if ders else (), *min(found, default=(None, None)))
+    validities = [validity for der in ders if (validity := _validity(der)) is not None]
+    return Chain(_names(ders[0]) if ders else (), *min(validities, default=(None, None)))
 
 
-# The first bytes of a DER certificate: an ASN.1 SEQUENCE of more than 255 bytes.
-_DER = b"\x30\x82"
+# The first bytes of a DER certificate: an ASN.1 SEQUENCE of more than 127 bytes.
+_DER = (b"\x30\x81", b"\x30\x82")
 
 
 def key_digest(pem: bytes) -> bytes:
@@ -46,13 +46,10 @@ def key_digest(pem: bytes) -> bytes:
     Raises ValueError for a file without one.
     """
     try:
-        is_der = pem.startswith(_DER)
-        found = (
-            [x509.load_der_x509_certificate(pem)]
-            if is_der
-            else x509.load_pem_x509_certificates(pem)
-        )
-        key = found[0].public_key()
+        if pem.startswith(_DER):
+            key = x509.load_der_x509_certificate(pem).public_key()
+        else:
+            key = x509.load_pem_x509_certificates(pem)[0].public_key()
     except Exception:
         raise ValueError("there is no certificate in this file") from None
     form = serialization.PublicFormat.SubjectPublicKeyInfo
@@ -76,8 +73,8 @@ def _names(der: bytes) -> tuple[str, ...]:
     for read in (_alternative_names, _common_names):
         with suppress(Exception):
             certificate = x509.load_der_x509_certificate(der)
-            found = list(islice(read(certificate), MAX_NAMES))
-            return tuple(printable(name.encode("ascii", "replace")) for name in found)
+            names = list(islice(read(certificate), MAX_NAMES))
+            return tuple(printable(name.encode("ascii", "replace")) for name in names)
     return ()
 
 
@@ -88,5 +85,5 @@ def _alternative_names(certificate: x509.Certificate) -> Iterator[str]:
 
 
 def _common_names(certificate: x509.Certificate) -> Iterator[str]:
-    found = certificate.subject.get_attributes_for_oid(x509.NameOID.COMMON_NAME)
-    return (str(attribute.value) for attribute in found)
+    attributes = certificate.subject.get_attributes_for_oid(x509.NameOID.COMMON_NAME)
+    return (str(attribute.value) for attribute in attributes)

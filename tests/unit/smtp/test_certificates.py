@@ -99,6 +99,14 @@ def test_a_digest_is_that_of_a_certificate_in_any_form() -> None:
     assert key_digest(pem) == key_digest(GOOD)
 
 
+def test_a_der_certificate_may_be_shorter_than_256_bytes() -> None:
+    nobody = x509.Name([])
+    builder = x509.CertificateBuilder(nobody, nobody, KEY.public_key(), 1, BEGINNING, EXPIRY)
+    short = builder.sign(KEY, None).public_bytes(Encoding.DER)
+    assert len(short) < 256
+    assert key_digest(short) == key_digest(GOOD)
+
+
 def test_a_digest_needs_a_certificate() -> None:
     with pytest.raises(ValueError, match="there is no certificate in this file"):
         key_digest(b"junk")
