@@ -1,7 +1,7 @@
 """The composition root: builds the core's components, and starts them in order.
 
 Optional features are not listed here. `features.py` creates them from the table in
-`rrdns.features`.
+`rrdns.features.table`.
 """
 
 import asyncio
