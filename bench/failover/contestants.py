@@ -39,6 +39,15 @@ def write_rrdns(
     for host, addresses in hosts.items():
         for address in addresses:
             roles.setdefault(address, {})[host] = address
+    nodes = {f"node{number}": own for number, own in enumerate(roles.values())}
+    by_role = {host: {"role": host, "max_answers": len(own)} for host, own in hosts.items()}
+    return rrdns_command(program, directory, port, health=health, nodes=nodes, hosts=by_role)
+
+
+def rrdns_command(
+    program: str, directory: Path, port: int, *, health: object, nodes: object, hosts: object
+) -> list[str]:
+    """Write a configuration with these sections; return the command that serves it."""
     configuration = {
         "server": {
             "listen": [f"127.0.0.1:{port}"],
@@ -47,15 +56,8 @@ def write_rrdns(
             "state_directory": None,
         },
         "health": health,
-        "nodes": {f"node{number}": own for number, own in enumerate(roles.values())},
-        "zones": {
-            "example.com": {
-                "nameservers": {"ns1": ["127.0.0.1"]},
-                "hosts": {
-                    host: {"role": host, "max_answers": len(own)} for host, own in hosts.items()
-                },
-            }
-        },
+        "nodes": nodes,
+        "zones": {"example.com": {"nameservers": {"ns1": ["127.0.0.1"]}, "hosts": hosts}},
     }
     (directory / "rrdns.yaml").write_text(yaml.safe_dump(configuration))
     return [program, "-c", str(directory / "rrdns.yaml"), "serve"]

@@ -8,7 +8,7 @@ from typing import Any
 
 import yaml
 
-from bench.failover.contestants import write_gdnsd, write_powerdns
+from bench.failover.contestants import rrdns_command, write_gdnsd, write_powerdns
 from bench.filters.programs import from_manual
 from bench.filters.site import AGENT_MAX_AGE_SECONDS, Node
 from bench.servers.rrdns import executable
@@ -53,24 +53,8 @@ def _write_rrdns(
     nodes = {host: entry(node, [roles[host]]) for host, node in zone.nodes.items()}
     for number, node in enumerate(zone.healthy, 1):
         nodes[f"healthy{number}"] = entry(node, list(roles.values()))
-    configuration = {
-        "server": {
-            "listen": [f"127.0.0.1:{port}"],
-            "http": None,
-            "control": f"{directory}/rrdns.sock",
-            "state_directory": None,
-        },
-        "health": health,
-        "nodes": nodes,
-        "zones": {
-            "example.com": {
-                "nameservers": {"ns1": ["127.0.0.1"]},
-                "hosts": {host: {"role": role} for host, role in roles.items()},
-            }
-        },
-    }
-    (directory / "rrdns.yaml").write_text(yaml.safe_dump(configuration))
-    return [program, "-c", str(directory / "rrdns.yaml"), "serve"]
+    hosts = {host: {"role": role} for host, role in roles.items()}
+    return rrdns_command(program, directory, port, health=health, nodes=nodes, hosts=hosts)
 
 
 def _samples(node: Node) -> list[str]:
