@@ -19,6 +19,7 @@ from rrdns.features.audit.cli_domains import about_files
 from rrdns.features.dnssec.cli_key_check import about_keys
 from rrdns.features.domain_sources.cli import count_domains, fetch_lists, unfetched_suffix
 from rrdns.features.domain_sources.fetcher import FetchError, fetcher_for
+from rrdns.features.peers.model import PEERS
 from rrdns.model.domains import NO_DOMAINS
 from rrdns.model.errors import ConfigError, Problem, Severity, UnreadableError
 from rrdns.model.settings import Config
@@ -153,7 +154,7 @@ def _about_lists(path: str, copy: str, loaded: LoadResult) -> Iterator[Problem]:
 
 def _about_others(path: str, config: Config) -> Iterator[Problem]:
     """Yield a warning if the only peer is this server itself, as in a file copied from a peer."""
-    listen, servers = config.server.listen, config.other_servers
+    listen, servers = config.server.listen, PEERS.of(config).servers
     if servers and all(is_this_one(server, listen) for server in servers):
         yield Problem(path, 1, 1, "other_servers", ONLY_THIS_ONE, Severity.WARNING)
 

@@ -9,6 +9,7 @@ from rrdns.features.audit.model import AUDIT
 from rrdns.features.cluster.model import CLUSTER
 from rrdns.features.delegation.model import MONITOR
 from rrdns.features.mta_sts.model import POLICIES
+from rrdns.features.peers.model import PEERS
 from rrdns.features.secondaries.model import Transfers
 from rrdns.model.abridged import abridged
 from rrdns.model.domain_changes import differences
@@ -73,9 +74,9 @@ def _changes(old: Config, new: Config, has_lost_its_key: Callable[[Name], bool])
     yield from _describe("mta_sts of profiles", POLICIES.of(old), POLICIES.of(new))
     if MONITOR.of(old) != MONITOR.of(new):
         yield "monitor_delegation: changed"
-    if old.other_servers != new.other_servers:
+    if PEERS.of(old).servers != PEERS.of(new).servers:
         yield "peers: servers changed"
-    if old.peer_secret != new.peer_secret:
+    if PEERS.of(old).secret != PEERS.of(new).secret:
         yield "peers: secret_file changed"
     live = [key for key in _different(old.server, new.server) if key in LIVE_SETTINGS]
     if live:

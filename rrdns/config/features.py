@@ -21,6 +21,7 @@ from rrdns.features.delegation.model import MONITOR
 from rrdns.features.delegation.schema import monitor_settings
 from rrdns.features.dnssec.model import DnssecSettings
 from rrdns.features.mta_sts.model import POLICIES, MtaSts
+from rrdns.features.peers.model import PEERS, PeerSettings
 from rrdns.features.primaries.model import PrimarySettings
 from rrdns.features.secondaries.model import Transfers, TsigKey
 from rrdns.features.whole_zones.model import FindFiles, HostedZones, PreviousLoad
@@ -38,11 +39,12 @@ def read_sections(
     report: Report,
     root: RootModel,
     config_path: str,
+    files: Mapping[str, SourceFile],
     world: ServedNames,
     policies: Mapping[str, MtaSts],
 ) -> dict[str, object]:
     """Return `Config.sections`; `policies` is the result of `read_mta_sts`."""
-    alerts, cluster = ALERTS.default, CLUSTER.default
+    alerts, cluster, secret = ALERTS.default, CLUSTER.default, None
     if "alerts" in root.model_fields_set:
         from rrdns.features.alerts.config import alert_settings
 
@@ -52,24 +54,19 @@ def read_sections(
 
         sends_alerts = alerts != ALERTS.default
         cluster = cluster_settings(report, root.cluster, config_path, sends_alerts=sends_alerts)
+    if root.peers.secret_file is not None:
+        from rrdns.features.peers.config import read_secret
+
+        secret = read_secret(report, files[root.peers.secret_file])
+    peers = tuple(dict.fromkeys((*root.peers.servers, *root.other_servers)))
     return {
         ALERTS.key: alerts,
         AUDIT.key: audit_settings(root.audit, posixpath.dirname(config_path)),
         CLUSTER.key: cluster,
         MONITOR.key: monitor_settings(root.monitor_delegation),
+        PEERS.key: PeerSettings(peers, secret),
         POLICIES.key: policies,
     }
-
-
-def read_peer_secret(
-    report: Report, root: RootModel, files: Mapping[str, SourceFile]
-) -> bytes | None:
-    """Return the secret of `peers.secret_file`, or None if there is none."""
-    if root.peers.secret_file is None:
-        return None
-    from rrdns.features.peers.config import read_secret
-
-    return read_secret(report, files[root.peers.secret_file])
 
 
 def read_tlsa(

@@ -169,9 +169,7 @@ def resolve(checked: ValidatedConfig, inputs: Inputs) -> ResolveResult:
         sources=SourceSettings(root.sources.max_shrink, root.sources.keep, sources),
         transfers=transfers,
         intake=intake,
-        other_servers=tuple(dict.fromkeys((*root.peers.servers, *root.other_servers))),
-        peer_secret=features.read_peer_secret(report, root, inputs.files),
-        sections=features.read_sections(report, root, inputs.path, world, mta_sts),
+        sections=features.read_sections(report, root, inputs.path, inputs.files, world, mta_sts),
     )
     lenient = None if report.failed else config
     advice = () if report.failed else advise(checked.document, root, nodes, _hosts(zones), config)

@@ -20,6 +20,7 @@ from rrdns.features.audit.model import AUDIT
 from rrdns.features.cluster.model import CLUSTER
 from rrdns.features.delegation.model import MONITOR
 from rrdns.features.mta_sts.model import POLICIES
+from rrdns.features.peers.model import PEERS
 from rrdns.model.settings import Config
 
 
@@ -76,7 +77,7 @@ FEATURES = (
     Feature("domains.*.zone_files", "whole_zones", lambda config: any(config.whole_zones()),
             state_file="zone-files.sqlite"),
     Feature("audit", "audit", lambda config: AUDIT.of(config).resolver is not None, always=_BOTH),
-    Feature("peers", "peers", lambda config: bool(config.other_servers or config.peer_secret),
+    Feature("peers", "peers", lambda config: PEERS.of(config) != PEERS.default,
             state_file="others.json", always=_BOTH),
     Feature("monitor_delegation", "delegation", lambda config: MONITOR.of(config) is not None),
     Feature("alerts", "alerts", lambda config: ALERTS.of(config) != ALERTS.default, always=_ROUTES),

@@ -91,9 +91,6 @@ class Config:
     - `signed` holds the zones (apexes) and profiles (names) with `dnssec: true`.
     - `transfers` is None if there are neither secondaries nor TSIG keys.
     - `intake` describes the zones that we transfer from primaries.
-    - `other_servers` are the peers that also serve our zones, from the keys `other_servers` and
-      `peers.servers`. The list may include this server.
-    - `peer_secret` signs requests to the peers.
     - `sections` holds the settings of the other features, which `Section.of` reads.
     """
 
@@ -112,8 +109,6 @@ class Config:
     sources: SourceSettings = SourceSettings()
     transfers: Transfers | None = None
     intake: PrimarySettings = field(default_factory=PrimarySettings)
-    other_servers: tuple[Endpoint, ...] = ()
-    peer_secret: bytes | None = field(default=None, repr=False)
     sections: Mapping[str, object] = field(default_factory=dict)
 
     def hosts(self) -> Iterator[Host]:

@@ -16,6 +16,7 @@ from rrdns.dns.client.exchange import encoded, exchange, exchange_over_tcp
 from rrdns.dns.client.own_addresses import is_this_one
 from rrdns.dns.tsig import Chain
 from rrdns.features.acme import updates as acme
+from rrdns.features.peers.model import PEERS
 from rrdns.features.secondaries.model import Transfers
 from rrdns.model.endpoints import Endpoint
 from rrdns.model.names import Name, is_below, to_text
@@ -62,7 +63,7 @@ class Propagation:
 
     async def run(self, lifetime_seconds: float) -> list[str]:
         """Return a message for each name server that is not known to have the change in time."""
-        peers = self._config.other_servers
+        peers = PEERS.of(self._config).servers
         notified = [
             Endpoint(str(each.network.network_address), each.port)
             for each in self._transfers.secondaries

@@ -13,6 +13,7 @@ from rrdns.features.cluster.model import CLUSTER
 from rrdns.features.delegation.expected import Expected
 from rrdns.features.delegation.report import Code, Finding, PassedCheck, Result, SkippedCheck
 from rrdns.features.peers.drains import is_secondary
+from rrdns.features.peers.model import PEERS
 from rrdns.features.peers.protocol import NoReplyError, PeerClient, PeerError
 from rrdns.model.endpoints import Endpoint
 from rrdns.model.errors import Severity
@@ -69,7 +70,7 @@ async def check_peers(config: Config, expected: Expected, status: Status | None)
 
     If the local server is running, also report the peers whose answers differ from its own.
     """
-    if not config.other_servers:
+    if not PEERS.of(config).servers:
         has_several = any(len(zone.nameservers) > 1 for zone in expected.zones)
         if has_several and CLUSTER.of(config) is None and config.transfers is None:
             text = "no peers are configured, so the answers of the name servers are not compared"
@@ -97,15 +98,16 @@ async def check_peers(config: Config, expected: Expected, status: Status | None)
             return Finding(Code.PEER_DIFFERS, str(peer), text, remedy, Severity.WARNING)
         return PassedCheck(str(peer), "the peer answers")
 
-    return list(filter(None, await asyncio.gather(*map(check, config.other_servers))))
+    return list(filter(None, await asyncio.gather(*map(check, PEERS.of(config).servers))))
 
 
 async def _check_secret(config: Config, peer: Endpoint) -> Finding | None:
     """Send the signed request that starts a drain, unless drains reach the peer in another way."""
-    if config.peer_secret is None or CLUSTER.of(config) is not None or is_secondary(config, peer):
+    secret = PEERS.of(config).secret
+    if secret is None or CLUSTER.of(config) is not None or is_secondary(config, peer):
         return None
     try:
-        await PeerClient(peer, config.peer_secret).call({"op": "hello"})
+        await PeerClient(peer, secret).call({"op": "hello"})
     except NoReplyError as error:
         text = f"a drain would not reach this server: {error}"
         return Finding(Code.PEER_UNREACHABLE, str(peer), text, "Open its DNS port for TCP.")

@@ -12,6 +12,7 @@ from typing import NamedTuple
 from rrdns.dns.client.exchange import encoded, exchange
 from rrdns.dns.client.own_addresses import is_local
 from rrdns.dns.client.replies import read_reply, records
+from rrdns.features.peers.model import PEERS
 from rrdns.model.endpoints import Endpoint
 from rrdns.model.example_addresses import is_example
 from rrdns.model.names import Name, suffix_offsets
@@ -65,14 +66,14 @@ def peer_key_query(
     addresses = [address for name in names for address in by_name[name]]
     ours = [_is_ours(config, address) for address in addresses]
     first = ours.index(True) if True in ours else 0
-    others = [each for each in config.other_servers if each not in config.server.listen]
+    others = [each for each in PEERS.of(config).servers if each not in config.server.listen]
     others += [
         Endpoint(address, _PORT)
         for address, is_ours in zip(addresses, ours, strict=True)
         if not is_ours and not is_example(address)
     ]
     place = sum(Endpoint(address, _PORT) in others for address in addresses[:first])
-    unknown = [] if config.other_servers else [name for name in names if not by_name[name]]
+    unknown = [] if PEERS.of(config).servers else [name for name in names if not by_name[name]]
     if len(unknown) == 1 and True not in ours:
         # No known address is ours, so the one unknown name server must be this server.
         unknown.clear()

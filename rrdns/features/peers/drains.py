@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING, Final
 from rrdns.dns.client.own_addresses import is_this_one
 from rrdns.features.cluster import COMPONENT as CLUSTER
 from rrdns.features.peers.local_drains import LOCK_SECONDS, LocalDrains, override_request
+from rrdns.features.peers.model import PEERS
 from rrdns.features.peers.protocol import Message, NoReplyError, PeerClient, PeerError
 from rrdns.model.abridged import abridged
 from rrdns.model.endpoints import Endpoint
@@ -145,9 +146,9 @@ class Drains:
         config = self._config
 
         async def greet(endpoint: Endpoint) -> _Server:
-            if config.peer_secret is None:
+            if (secret := PEERS.of(config).secret) is None:
                 return _Server(str(endpoint), None, endpoint, error=_UNSIGNED)
-            client = PeerClient(endpoint, config.peer_secret)
+            client = PeerClient(endpoint, secret)
             server = _Server(str(endpoint), client.call, endpoint)
             await server.send(request)
             server.instance = client.instance
@@ -156,7 +157,7 @@ class Drains:
         here = _Server(_HERE, self._local.call, instance=self._instance)
         await here.send(request)
         others = (
-            each for each in config.other_servers if not is_this_one(each, config.server.listen)
+            each for each in PEERS.of(config).servers if not is_this_one(each, config.server.listen)
         )
         # Remove duplicates by instance ID: a peer may be listed under several addresses, and this
         # server may be listed under its NAT address.

@@ -12,6 +12,7 @@ from rrdns.dns.query import Query
 from rrdns.dns.responder import encode_response
 from rrdns.dns.tsig import Chain, check, refuse
 from rrdns.features.peers.local_drains import LocalDrains
+from rrdns.features.peers.model import PEERS
 from rrdns.features.peers.protocol import Message, PeerError, decode_request, encode_reply, tsig_key
 from rrdns.features.peers.tickets import Tickets
 from rrdns.model.rrtypes import FORMERR, NOTAUTH, REFUSED
@@ -40,7 +41,7 @@ class PeerListener:
 
         Only a request with a valid signature reaches the main event loop.
         """
-        secret, snapshot = self._publisher.config.peer_secret, self._publisher.table.snapshot
+        secret, snapshot = PEERS.of(self._publisher.config).secret, self._publisher.table.snapshot
         if secret is None:
             return encode_response(query, Reply(REFUSED), snapshot, asker)
         key, now = tsig_key(secret), int(time.time())

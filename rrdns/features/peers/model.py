@@ -1,9 +1,22 @@
-"""The state of the peers (`other_servers`), and how their answers differ from ours."""
+"""The settings and the state of the peers, and how their answers differ from ours."""
 
+from dataclasses import dataclass, field
 from enum import StrEnum
 from typing import NamedTuple
 
 from rrdns.model.endpoints import Endpoint
+from rrdns.model.settings import Section
+
+
+@dataclass(frozen=True, slots=True)
+class PeerSettings:
+    """The keys `peers` and `other_servers`; `servers` may include this server."""
+
+    servers: tuple[Endpoint, ...] = ()
+    secret: bytes | None = field(default=None, repr=False)
+
+
+PEERS = Section("peers", PeerSettings())
 
 
 class PeerState(StrEnum):

@@ -23,7 +23,7 @@ from rrdns.features.peers.comparison import (
 from rrdns.features.peers.drains import Drains
 from rrdns.features.peers.listener import PeerListener
 from rrdns.features.peers.local_drains import LocalDrains
-from rrdns.features.peers.model import Kind, PeerState, PeerStatus
+from rrdns.features.peers.model import PEERS, Kind, PeerState, PeerStatus
 from rrdns.features.peers.store import Opened, PeersFile
 from rrdns.features.peers.tickets import Tickets
 from rrdns.features.peers.watch import OpenDifference, PeerWatch
@@ -120,10 +120,10 @@ class PeerMonitor(Component):
 
     def adopt(self, config: Config) -> None:
         """Switch to the peers of a new configuration."""
-        if not self._has_started or config.other_servers == self._servers:
+        if not self._has_started or PEERS.of(config).servers == self._servers:
             return
         self._end()
-        self._servers = config.other_servers
+        self._servers = PEERS.of(config).servers
         self._watches = {
             server: self._watches.get(server)
             or self._watch(server, self._patience, self._opened_before(server))

@@ -4,9 +4,10 @@ from dataclasses import fields, replace
 from pathlib import Path
 
 import pytest
-from support.worlds.configurations import OF_FILES, load_text
+from support.worlds.configurations import OF_FILES, load_text, with_section
 
 from rrdns.config.changes import LIVE_SETTINGS, changes, needs_restart
+from rrdns.features.peers.model import PEERS, PeerSettings
 from rrdns.model.names import from_text
 from rrdns.model.settings import Config, ServerSettings
 
@@ -176,8 +177,6 @@ def test_the_same_domains_are_not_looked_at(tmp_path: Path) -> None:
         def items(self) -> None:  # type: ignore[override]
             raise AssertionError("every domain was looked at")
 
-    from dataclasses import replace
-
     closed: object = Closed()
     same = replace(load_text(tmp_path, BASE), domains=closed)  # type: ignore[arg-type]
     assert changes(same, replace(same)) == []
@@ -206,4 +205,6 @@ def test_hosted_zones_are_reported_if_their_records_differ(tmp_path: Path) -> No
 
 def test_a_new_peer_secret_is_named_by_its_key(tmp_path: Path) -> None:
     before = load_text(tmp_path, BASE)
-    assert changes(before, replace(before, peer_secret=b"new")) == ["peers: secret_file changed"]
+    assert changes(before, with_section(before, PEERS, PeerSettings(secret=b"new"))) == [
+        "peers: secret_file changed"
+    ]

@@ -8,11 +8,13 @@ from ipaddress import ip_network
 
 import pytest
 from support.servers.fake_resolver import fake_resolver
+from support.worlds.configurations import with_section
 from support.worlds.tables import CONFIGURATION, configure
 
 from rrdns.features.acme import propagation
 from rrdns.features.acme.service import AcmeTexts
 from rrdns.features.acme.updates import Change, Update
+from rrdns.features.peers.model import PEERS, PeerSettings
 from rrdns.features.secondaries.model import Secondary, Transfers, TsigKey
 from rrdns.features.secondaries.service import Secondaries
 from rrdns.model.endpoints import Endpoint
@@ -37,8 +39,9 @@ def texts(publisher):
 
 
 @asynccontextmanager
-async def started(**changes):
-    publisher = Publisher(replace(configure(CONFIGURATION), **changes))
+async def started(other_servers=(), **changes):
+    config = with_section(configure(CONFIGURATION), PEERS, PeerSettings(other_servers))
+    publisher = Publisher(replace(config, **changes))
     acme = AcmeTexts(publisher, Secondaries(publisher))
     async with AsyncExitStack() as stack:
         await acme.start(stack)
@@ -164,7 +167,7 @@ delegated:
   hosts: [mx1.example.com]
 """)
     changes = {"server": config.server, "zones": config.zones, "transfers": transfers}
-    async with started(other_servers=config.other_servers, **changes) as (_, acme):
+    async with started(other_servers=PEERS.of(config).servers, **changes) as (_, acme):
         yield acme
 
 

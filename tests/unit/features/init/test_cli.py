@@ -9,6 +9,7 @@ from support.servers.fake_resolver import fake_resolver
 
 from rrdns.cli import cli
 from rrdns.config.files.loader import load
+from rrdns.features.peers.model import PEERS
 from rrdns.model.names import from_text, to_text
 from rrdns.model.rrtypes import TXT
 from tools.fences import of
@@ -131,7 +132,7 @@ def test_the_commented_lines_are_valid(path):
     path.with_name("peers.key").write_text("0123456789abcdef0123456789abcdef\n")
     path.with_name("notify.urls").write_text("json://127.0.0.1/\n")
     config = load(path).config
-    assert len(config.other_servers) == 2
+    assert len(PEERS.of(config).servers) == 2
     assert config.probe_defaults.transaction.recipient == "probe@check.example.com"
     assert config.probe_defaults.transaction.sender == "rrdns@monitor.example.com"
 
@@ -188,7 +189,7 @@ def test_json_with_a_signed_parent_and_other_records(path):
     for warning, words in zip(document["warnings"], expected, strict=True):
         assert words in warning
     config = load(path).config
-    assert [peer.address for peer in config.other_servers] == ["198.51.100.53", "203.0.113.53"]
+    assert [peer.address for peer in PEERS.of(config).servers] == ["198.51.100.53", "203.0.113.53"]
     rrsets = config.zones[from_text("mx1.example.com.")].contents.rrsets
     assert rrsets[b""][TXT].rdatas == (b"\x0dv=spf1 a -all",)
 

@@ -5,6 +5,7 @@ from pathlib import Path
 import pytest
 
 from rrdns.config.files.loader import load
+from rrdns.features.peers.model import PEERS
 from rrdns.model.errors import RrdnsError
 
 BASE = """nodes: {server1: {primary: 192.0.2.11}}
@@ -23,8 +24,8 @@ def _load(directory: Path, secret: str | None):
 
 def test_both_lists_are_joined_and_line_ends_do_not_matter(tmp_path: Path) -> None:
     config = _load(tmp_path, "0123456789abcdef\r\n")
-    assert [each.address[-2:] for each in config.other_servers] == ["53", "54", "55"]
-    assert config.peer_secret == b"0123456789abcdef"
+    assert [each.address[-2:] for each in PEERS.of(config).servers] == ["53", "54", "55"]
+    assert PEERS.of(config).secret == b"0123456789abcdef"
     assert "0123456789abcdef" not in repr(config)
 
 
