@@ -1,11 +1,13 @@
 """The failover benchmark: its trials, the servers' configurations, and its tables."""
 
+import asyncio
 import itertools
 import math
 import time
 from types import SimpleNamespace
 
 import pytest
+from support.stages.clocks import in_idle_time
 
 from bench.failover import watching
 from bench.failover.contestants import contestants
@@ -25,17 +27,17 @@ class Node:
 
     def __init__(self, address):
         self.address, self.up = address, True
-        self.checked = self.failed = None
+        self.checked = self.failed = self.recovered = None
 
     def check_times(self, *, transactions):
-        self.checked = time.monotonic()
+        self.checked = watching.time.monotonic()
         return [self.checked]
 
     def fail(self):
-        self.up, self.failed = False, time.monotonic()
+        self.up, self.failed = False, watching.time.monotonic()
 
     def recover(self):
-        self.up = True
+        self.up, self.recovered = True, watching.time.monotonic()
 
 
 class Witness:
@@ -54,12 +56,25 @@ def _hurry(monkeypatch):
     monkeypatch.setattr(watching, "_POLL_SECONDS", 0.001)
 
 
-async def test_the_nodes_fail_at_spaced_points_after_a_check_and_each_change_is_timed():
+@in_idle_time
+async def test_the_nodes_fail_at_spaced_points_after_a_check_and_each_change_is_timed(monkeypatch):
+    now = asyncio.get_running_loop().time
+    monkeypatch.setattr(watching, "time", SimpleNamespace(monotonic=now))
     nodes = [Node(address) for address in "abc"]
-    seen = await watch(Witness(nodes), nodes, Plan(600, 0, interval_seconds=0.06))
-    assert all(node.failed - node.checked > n * 0.02 - 0.001 for n, node in enumerate(nodes))
-    assert len(seen.out) == len(seen.back) == 3
-    assert all(map(math.isfinite, seen.out + seen.back))
+
+    def is_returned(node):
+        """The server needs 0.03 s to remove a node, and 0.05 s to restore it."""
+        if node.recovered is not None:
+            return now() >= node.recovered + 0.05
+        return node.up or now() < node.failed + 0.03
+
+    async def presence(addresses):
+        return {node.address: is_returned(node) for node in nodes}
+
+    seen = await watch(SimpleNamespace(presence=presence), nodes, Plan(600, 0, 0.06))
+    assert [node.failed - node.checked for node in nodes] == pytest.approx([0, 0.02, 0.04])
+    assert seen.out == pytest.approx([0.03] * 3, abs=0.002)
+    assert seen.back == pytest.approx([0.05] * 3, abs=0.002)
 
 
 async def test_an_undetected_failure_has_no_recovery():

@@ -120,10 +120,13 @@ def test_time_of_a_child_that_ended_is_not_lost() -> None:
     ) as process:
         assert process.stdout is not None
         assert process.stdout.readline() == b"done\n"
-        assert 0.25 < cpu_seconds(process.pid) < 5.0
+        measured_seconds = cpu_seconds(process.pid)
         assert resident_bytes(process.pid) > 1_000_000
         assert 1_000_000 < proportional_bytes(process.pid) <= peak_bytes(process.pid)
-        process.communicate()
+        assert process.stdin is not None
+        process.stdin.close()
+        *_, spent = os.wait4(process.pid, 0)
+    assert 0.25 < measured_seconds < spent.ru_utime + spent.ru_stime + 0.05
 
 
 def test_a_process_that_is_gone_has_no_figures() -> None:

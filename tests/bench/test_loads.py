@@ -1,10 +1,12 @@
 """The benchmark's load generators and their queries, tested against small local servers."""
 
+import itertools
 import socket
 import struct
 import threading
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
+from types import SimpleNamespace
 
 import pytest
 
@@ -60,9 +62,17 @@ def _tcp(serve: Callable[[socket.socket], None]) -> Iterator[int]:
         accepting.start()
         yield listener.getsockname()[1]
         listener.shutdown(socket.SHUT_RDWR)
-        accepting.join(10)
+        accepting.join(60)
     for thread in threads:
-        thread.join(10)
+        thread.join(60)
+
+
+@pytest.fixture
+def _counted_time(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Make each reading of the client's clock take 0.01 s, and let it wait long for an answer."""
+    readings = itertools.count(0, 0.01)
+    monkeypatch.setattr(pipelining, "time", SimpleNamespace(monotonic=lambda: next(readings)))
+    monkeypatch.setattr(pipelining, "_STALL_SECONDS", 60)
 
 
 def _echo(peer: socket.socket) -> None:
@@ -72,6 +82,7 @@ def _echo(peer: socket.socket) -> None:
             peer.sendall(data)
 
 
+@pytest.mark.usefixtures("_counted_time")
 def test_the_pipelining_client_counts_every_answer() -> None:
     queries = [message(ident, "mx1.example.com", "A") for ident in range(10)]
     with _tcp(_echo) as port:
@@ -81,6 +92,7 @@ def test_the_pipelining_client_counts_every_answer() -> None:
     assert seen["codes"] == {0: seen["sent"]}
 
 
+@pytest.mark.usefixtures("_counted_time")
 def test_a_client_that_connects_for_each_query_counts_every_answer() -> None:
     queries = [message(ident, "mx1.example.com", "A") for ident in range(3)]
     with _tcp(_echo) as port:
@@ -89,6 +101,7 @@ def test_a_client_that_connects_for_each_query_counts_every_answer() -> None:
     assert seen["sent"]
 
 
+@pytest.mark.usefixtures("_counted_time")
 def test_the_pipelining_client_says_that_it_was_cut() -> None:
     queries = [message(0, "mx1.example.com", "A")]
     with _tcp(lambda peer: peer.close()) as port, pytest.raises(ConnectionError):
@@ -98,7 +111,18 @@ def test_the_pipelining_client_says_that_it_was_cut() -> None:
 # The UDP flood.
 
 
-def test_the_flood_keeps_its_rate_and_counts_answers() -> None:
+def test_the_flood_keeps_its_rate_and_counts_answers(monkeypatch: pytest.MonkeyPatch) -> None:
+    clock = SimpleNamespace(seconds=0.0)
+
+    def sleep(seconds: float) -> None:
+        clock.seconds += seconds
+        if clock.seconds >= 0.3:
+            thread.join(60)
+
+    monkeypatch.setattr(
+        flood, "time", SimpleNamespace(monotonic=lambda: clock.seconds, sleep=sleep)
+    )
+
     def answer() -> None:
         for _ in range(5):
             packet, client = server.recvfrom(4096)
@@ -106,13 +130,12 @@ def test_the_flood_keeps_its_rate_and_counts_answers() -> None:
 
     with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as server:
         server.bind(("127.0.0.1", 0))
-        server.settimeout(10)
+        server.settimeout(60)
         thread = threading.Thread(target=answer)
         thread.start()
         seen = flood.run(server.getsockname()[1], rate=1000, seconds=0.3)
-        thread.join(10)
     assert seen.answered == 5
-    assert 0 < seen.sent <= 1000 * seen.seconds
+    assert 298 <= seen.sent <= 1000 * seen.seconds
 
 
 def test_dropped_misses_are_read_from_the_metrics() -> None:

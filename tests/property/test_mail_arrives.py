@@ -12,6 +12,7 @@ from support.worlds.examples import for_examples
 from support.worlds.tables import configure
 
 from rrdns.dns.lookup import lookup
+from rrdns.model.hosts import MinHealthy
 from rrdns.model.index import targets_of
 from rrdns.model.names import from_text
 from rrdns.model.rrtypes import AAAA, A
@@ -47,6 +48,10 @@ class World:
             if version in (None, ipaddress.ip_address(address).version)
             and drained in (None, node in self.drained)
         }
+
+    def min_healthy(self, host):
+        name = from_text(f"{host}.example.com.")
+        return next(each.min_healthy for each in self.config.hosts() if each.name == name)
 
     def healthy(self, host):
         return {
@@ -141,9 +146,11 @@ def test_a_sender_reaches_a_healthy_host_at_the_first_attempt(world):
         failing = {one for one in world.addresses(host) if world.states[one] == Assessed.DOWN}
         failing |= world.addresses(host, drained=True)
         both = [answers(snapshot, host, rrtype) for rrtype in (A, AAAA)]
+        wants_several = world.min_healthy(host) != MinHealthy()
         for answer in (*both[0], *both[1]):
             # More than one failing address comes only with one that `min_healthy` makes them join.
-            assert len(answer & failing) <= (ATTEMPTS - 1 if answer - failing else 1)
+            is_spread = wants_several and answer - failing
+            assert len(answer & failing) <= (ATTEMPTS - 1 if is_spread else 1)
         if not world.healthy(host):
             wasted += sum(any(answer <= failing for answer in family) for family in both)
             assert wasted <= number + 1

@@ -1,6 +1,7 @@
 """Fixtures of the unit tests: commands, a service, and the loops of a server."""
 
 from collections.abc import AsyncIterator, Iterator
+from importlib import import_module
 from pathlib import Path
 
 import pytest
@@ -13,21 +14,52 @@ from support.stages.verbs import CONFIGURATION, NODE_ADDRESSES, Rrdns, SmtpNode,
 
 from rrdns.cli import cli
 
-# Time limits after which the server goes on without a result. On a busy machine they would expire,
-# so the tests extend them; a test of such a limit sets its own.
-TIME_LIMITS = (
-    "rrdns.config.files.reading._SECONDS",
-    "rrdns.server.native_udp._DRAIN_SECONDS",
-    "rrdns.server.udp._DRAIN_SECONDS",
-    "rrdns.service.checks._FIRST_ROUND_SECONDS",
-)
+# Time limits after which rrdns goes on without a reply, a write or a result, by module. On a busy
+# machine they would expire, so the tests extend them; a test of such a limit sets its own.
+TIME_LIMITS = {
+    "cli.client": ["STATUS_TIMEOUT_SECONDS"],
+    "config.files.reading": ["_SECONDS"],
+    "dns.client.direct": ["_TIMEOUT_SECONDS"],
+    "dns.client.resolver": ["_TIMEOUT_SECONDS", "_SERVER_TIMEOUT_SECONDS"],
+    "features.acme.propagation": ["_QUERY_SECONDS", "_RESOLVE_SECONDS"],
+    "features.dnssec.first_keys": ["_START_SECONDS", "_SECONDS"],
+    "features.dnssec.peer_keys": ["_QUERY_SECONDS"],
+    "features.dnssec.service": ["_READ_SECONDS"],
+    "features.mta_sts.routes": ["_PATIENCE_SECONDS"],
+    "features.peers.comparison": ["_LAST_SECONDS"],
+    "features.peers.local_drains": ["_PUBLISH_SECONDS"],
+    "features.peers.protocol": ["_READ_SECONDS"],
+    "features.peers.rotation": ["_QUERY_SECONDS", "_SAMPLING_SECONDS"],
+    "features.peers.service": ["_OVERRIDE_SECONDS", "_SAMPLING_SECONDS"],
+    "features.primaries.client": ["_CONNECT_SECONDS", "_SILENCE_SECONDS"],
+    "process.log_writer": ["_FLUSH_SECONDS"],
+    "server.native_tcp": ["CLOSE_SECONDS"],
+    "server.native_udp": ["_DRAIN_SECONDS"],
+    "server.tcp": ["CLOSE_SECONDS"],
+    "server.udp": ["_DRAIN_SECONDS"],
+    "service.accepted": ["_VERIFY_SECONDS"],
+    "service.answers": ["_CHECK_SECONDS"],
+    "service.checks": ["_FIRST_ROUND_SECONDS"],
+    "service.first_fetch": ["_SECONDS"],
+    "service.lists": ["_FIRST_SECONDS"],
+    "service.overrides": ["_SAVE_SECONDS", "_PUBLISH_SECONDS"],
+    "service.service": ["_STOP_SECONDS"],
+    "service.state_watcher": ["_PATIENCE_SECONDS"],
+    "service.web_backend": ["_SECONDS", "_HEALTH_SECONDS"],
+    "web.connections": ["_CLOSE_SECONDS"],
+}
+_LIMITS = [
+    (import_module(f"rrdns.{module}"), name)
+    for module, names in TIME_LIMITS.items()
+    for name in names
+]
 
 
 @pytest.fixture(autouse=True)
 def long_time_limits(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Keep the machine's speed from deciding what a read, a start or a stop has finished."""
-    for limit in TIME_LIMITS:
-        monkeypatch.setattr(limit, 60.0)
+    """Keep the machine's speed from deciding what a query, a read or a start has finished."""
+    for module, name in _LIMITS:
+        monkeypatch.setattr(module, name, 60.0)
 
 
 @pytest.fixture(autouse=True)

@@ -5,6 +5,7 @@ import socket
 from contextlib import asynccontextmanager
 
 import pytest
+from support.stages.clocks import in_idle_time
 
 from rrdns.model.targets import AgentSettings, Caution, ProbeSettings, Reason, Target
 from rrdns.prober.agent_check import check_agent
@@ -87,6 +88,7 @@ async def test_reply_ends_with_the_line_or_the_connection(reply, closes):
         (b"down " * 2000, False, 60, "reply is longer than 4096 bytes"),
     ],
 )
+@in_idle_time
 async def test_unusable_reply_says_nothing_about_the_node(reply, closes, seconds, reason):
     async with agent(reply, closes=closes) as port:
         result, _ = await ask(port, seconds)

@@ -44,8 +44,13 @@ async def test_it_checks_reports_changes_and_ends_with_the_server() -> None:
     await until(tell_up, "a verdict")
     # A state change is reported on its own, without log lines, so that DNS answers change quickly.
     assert (len(tell_up()[0].states), tell_up()[0].log) == (1, ())
-    await until(lambda: any(report.log for report in reports), "the log")
-    [line, *_] = [line.text for report in reports for line in report.log]
+
+    def log() -> list[str]:
+        lines = [line.text for report in reports for line in report.log]
+        return [line for line in lines if not line.startswith("event=stalled")]
+
+    await until(log, "the log")
+    [line, *_] = log()
     assert "event=target_state" in line
     assert "server1/primary" in line
     # A removed target is no longer reported.

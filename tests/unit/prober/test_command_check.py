@@ -7,6 +7,7 @@ import sys
 from pathlib import Path
 
 import pytest
+from support.stages.clocks import fast_forward
 from support.waiting import until
 
 from rrdns.model.targets import CommandSettings, ProbeSettings, Target
@@ -21,6 +22,15 @@ HANGS = 'sleep 600 & echo $! >"$0.new"; mv "$0.new" "$0"; wait'
 async def run(script, *arguments, runner=None, seconds=60):
     words = ["sh", "-c", script, *map(str, arguments)]
     return await (runner or CommandRunner()).run(words, timeout_seconds=seconds)
+
+
+def open_files():
+    """Return what each descriptor refers to; those of earlier tests may close at any time."""
+    return {
+        (path.name, os.path.realpath(path))
+        for path in Path("/proc/self/fd").iterdir()
+        if path.exists()
+    }
 
 
 def has_ended(pid):
@@ -50,13 +60,13 @@ async def test_exit_code_decides(script, reason, caution, text):
 
 
 async def test_missing_program_is_unknown_and_leaks_nothing(tmp_path):
-    runner, descriptors = CommandRunner(1), len(list(Path("/proc/self/fd").iterdir()))
+    runner, descriptors = CommandRunner(1), open_files()
     result = await runner.run([f"{tmp_path}/x"], timeout_seconds=60)
     assert result.exit_code is None
     assert result.reason == f"cannot run {tmp_path}/x: No such file or directory"
     assert (await runner.run(["echo", "\0"], timeout_seconds=60)).exit_code is None
     assert (await runner.run(["true"], timeout_seconds=60)).exit_code == 0
-    assert len(list(Path("/proc/self/fd").iterdir())) == descriptors
+    assert open_files() <= descriptors
 
 
 async def test_values_arrive_as_single_arguments():
@@ -71,10 +81,14 @@ async def test_output_is_bounded():
     assert (result.exit_code, result.output) == (2, ("y",) * 20)
 
 
-async def test_timeout_kills_the_process_group():
-    result = await run("sleep 600 & echo $!; wait", seconds=1)
-    assert (result.exit_code, result.reason) == (None, "timed out after 1 s")
-    await until(lambda: all(map(has_ended, result.output)))
+async def test_timeout_kills_the_process_group(tmp_path):
+    pid_file = tmp_path / "pid"
+    running = asyncio.create_task(run(HANGS, pid_file, seconds=500))
+    await until(pid_file.exists)
+    await fast_forward(500)
+    await until(running.done)
+    assert (running.result().exit_code, running.result().reason) == (None, "timed out after 500 s")
+    await until(lambda: has_ended(pid_file.read_text()))
 
 
 async def test_background_process_neither_delays_the_result_nor_survives():

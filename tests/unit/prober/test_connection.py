@@ -10,6 +10,7 @@ from functools import partial
 import pytest
 from support.machines.ports import free_port
 from support.smtp.peers import GOOD, peer, script, silent, target
+from support.stages.clocks import fast_forward, in_idle_time
 from support.waiting import until
 
 from rrdns.model.targets import Reason
@@ -49,6 +50,7 @@ async def test_unsent_data_is_written_later() -> None:
     assert heard == MUCH * 3
 
 
+@in_idle_time
 async def test_a_deadline_can_be_moved_both_ways() -> None:
     async with peer(silent) as port:
         loop = asyncio.get_running_loop()
@@ -60,7 +62,7 @@ async def test_a_deadline_can_be_moved_both_ways() -> None:
         owner.link.set_deadline(later)
         with pytest.raises(TimeoutError):
             await owner.link.ended()
-        assert loop.time() >= later
+        assert loop.time() == pytest.approx(later)
         owner.link.close()
 
     async with peer(silent) as port:
@@ -70,10 +72,12 @@ async def test_a_deadline_can_be_moved_both_ways() -> None:
         owner.link.open()
         owner.link.set_deadline(loop.time() + 0.05)
         with pytest.raises(TimeoutError):
-            await asyncio.wait_for(owner.link.ended(), 50)
+            await owner.link.ended()
+        assert loop.time() == pytest.approx(later + 0.05)
         owner.link.close()
 
 
+@in_idle_time
 async def test_a_link_that_was_closed_fails_no_more() -> None:
     async with peer(silent) as port:
         loop = asyncio.get_running_loop()
@@ -83,7 +87,7 @@ async def test_a_link_that_was_closed_fails_no_more() -> None:
         await owner.connected.wait()
         owner.link.close()
         owner.link.close()
-        await asyncio.sleep(0.1)
+        await fast_forward(0.1)
         await owner.link.ended()
 
 
@@ -146,7 +150,7 @@ async def test_probes_leave_nothing_to_the_garbage_collector(listens: bool) -> N
             gc.collect()
             # Look only for garbage from rrdns: the fake mail server in this process leaves
             # reference cycles of its own.
-            left = [type(found) for found in gc.garbage]
+            left = [type(each) for each in gc.garbage]
             assert [kind for kind in left if kind.__module__.startswith("rrdns")] == []
             assert OSError not in {kind.__base__ for kind in left}
         finally:

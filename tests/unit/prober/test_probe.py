@@ -6,11 +6,13 @@ from dataclasses import replace
 
 import pytest
 from support.smtp.peers import PATIENT, outcome, peer, probe_peer, target
+from support.stages.clocks import in_idle_time
 
 from rrdns.model.targets import Check, ProbeResult, Reason
 from rrdns.prober.probe import probe
 
 
+@in_idle_time
 async def test_a_peer_that_falls_silent_after_its_greeting() -> None:
     async def handler(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         writer.write(b"220 mx\r\n")
@@ -19,7 +21,7 @@ async def test_a_peer_that_falls_silent_after_its_greeting() -> None:
     result, transcript = await probe_peer(handler, replace(PATIENT, command_timeout_seconds=0.3))
     assert outcome(result) == (Reason.TIMEOUT, "ehlo", None, None)
     assert [*result.seconds] == ["connect", "banner", "ehlo"]
-    assert 0.25 <= result.seconds["ehlo"] < PATIENT.banner_timeout_seconds
+    assert result.seconds["ehlo"] == pytest.approx(0.3)
     assert transcript[-1][1:] == ("*", "timeout in ehlo")
 
 
@@ -36,7 +38,10 @@ async def test_a_half_closed_peer_still_gets_our_commands() -> None:
     assert heard == [b"EHLO probe.test\r\n"]
 
 
-async def test_a_peer_that_answers_quit_late_delays_no_verdict() -> None:
+@in_idle_time
+@pytest.mark.parametrize(("command_seconds", "quit_seconds"), [(0.3, 0.3), (30, 1)])
+async def test_a_peer_that_answers_quit_late_delays_no_verdict(command_seconds, quit_seconds):
+    settings = replace(PATIENT, command_timeout_seconds=command_seconds)
     verdicts: list[ProbeResult] = []
     quitting = asyncio.Event()
 
@@ -50,7 +55,7 @@ async def test_a_peer_that_answers_quit_late_delays_no_verdict() -> None:
 
     async with peer(handler) as port:
         probing = asyncio.create_task(
-            probe(target(port), helo="probe.test", on_verdict=verdicts.append)
+            probe(target(port, settings), helo="probe.test", on_verdict=verdicts.append)
         )
         await quitting.wait()
         assert [outcome(verdict) for verdict in verdicts] == [(Reason.OK, None, 250, "mx")]
@@ -59,7 +64,7 @@ async def test_a_peer_that_answers_quit_late_delays_no_verdict() -> None:
         result = await probing
     assert outcome(result) == outcome(verdicts[0])
     assert [*result.seconds] == ["connect", "banner", "ehlo", "quit"]
-    assert 0.25 <= result.seconds["quit"] < PATIENT.banner_timeout_seconds
+    assert result.seconds["quit"] == pytest.approx(quit_seconds)
     assert len(verdicts) == 1
 
 
@@ -73,6 +78,7 @@ async def test_a_refusing_port(check: Check) -> None:
     assert [*result.seconds] == ["connect"]
 
 
+@in_idle_time
 async def test_a_peer_that_accepts_no_connection() -> None:
     with socket.socket() as listener:
         listener.bind(("127.0.0.1", 0))
@@ -89,7 +95,7 @@ async def test_a_peer_that_accepts_no_connection() -> None:
             for filler in fillers:
                 filler.close()
     assert outcome(result) == (Reason.TIMEOUT, "connect", None, None)
-    assert 0.25 <= result.seconds["connect"] < PATIENT.banner_timeout_seconds
+    assert result.seconds["connect"] == pytest.approx(0.3)
 
 
 async def test_a_tcp_check_sends_nothing() -> None:

@@ -6,6 +6,7 @@ from dataclasses import replace
 import pytest
 from support.smtp.peers import PATIENT, peer, target
 from support.smtp.tls import context
+from support.stages.clocks import in_idle_time
 
 from rrdns.model.targets import Check
 from rrdns.prober.probe import probe
@@ -66,6 +67,7 @@ class Wary:
 
 @pytest.mark.parametrize("address", ["127.0.0.1", "::1"])
 @pytest.mark.parametrize("check", DIALOGUES)
+@in_idle_time
 async def test_manners(check: Check, address: str) -> None:
     wary = Wary(check)
     settings = replace(PATIENT, check=check, recipient="postmaster@customer.test")

@@ -9,35 +9,29 @@ from support.smtp.peers import outcome, peer
 from support.smtp.tls import NAME, trusted
 from support.smtp.zoo import PLAIN_ANIMALS, Animal
 from support.smtp.zoo_tls import TLS_ANIMALS
+from support.stages.clocks import IDLE_TIME
 
-from rrdns.model.targets import ProbeResult, Reason, Target
+from rrdns.model.targets import ProbeResult, Target
 from rrdns.prober.probe import probe
 
 ANIMALS = PLAIN_ANIMALS + TLS_ANIMALS
 
 
-async def visit(animal: Animal, patience: int = 1) -> ProbeResult:
+@pytest.fixture(scope="module")
+def anyio_backend() -> object:
+    """Let only the servers that are silent or slow run into a timeout."""
+    return IDLE_TIME
+
+
+async def visit(animal: Animal) -> ProbeResult:
     async with peer(animal.handler) as port:
-        settings = replace(
-            animal.settings,
-            port=port,
-            banner_timeout_seconds=patience * animal.settings.banner_timeout_seconds,
-            command_timeout_seconds=patience * animal.settings.command_timeout_seconds,
-        )
+        settings = replace(animal.settings, port=port)
         return await probe(Target("127.0.0.1", settings, NAME), helo="probe.test")
 
 
 async def visit_all() -> dict[str, ProbeResult]:
-    found = await asyncio.gather(*(visit(animal) for animal in ANIMALS))
-    results = {animal.name: result for animal, result in zip(ANIMALS, found, strict=True)}
-    for animal in ANIMALS:
-        # On a busy machine a probe may time out unexpectedly. Repeat it alone, with longer
-        # timeouts.
-        if results[animal.name].reason is Reason.TIMEOUT and outcome(results[animal.name]) != (
-            animal.expected
-        ):
-            results[animal.name] = await visit(animal, 6)
-    return results
+    results = await asyncio.gather(*(visit(animal) for animal in ANIMALS))
+    return {animal.name: result for animal, result in zip(ANIMALS, results, strict=True)}
 
 
 @pytest.fixture(scope="module")

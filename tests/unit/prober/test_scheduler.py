@@ -9,6 +9,7 @@ from support.stages.scheduler import (
     ADDRESS,
     SETTINGS,
     VIRTUAL_TIME,
+    Peers,
     Stage,
     health_labels,
     now,
@@ -16,6 +17,7 @@ from support.stages.scheduler import (
 )
 
 from rrdns.model.targets import Check, Reason, Verdict
+from rrdns.prober.scheduler import Scheduler
 
 
 @pytest.fixture
@@ -217,6 +219,23 @@ async def test_targets_that_a_reload_added_are_pending() -> None:
         stage.set([target(), target("192.0.2.2")], reload=True)
         assert (stage.health(), stage.health("192.0.2.2")) == ("up", "pending")
         await stage.until("down", 1, "192.0.2.2")
+
+
+async def test_a_first_failure_and_a_new_verdict_are_reported_at_once() -> None:
+    """The members of a cluster check a target as soon as one of them sees it fail."""
+    peers, reports = Peers(), []
+    scheduler = Scheduler(
+        concurrency=1,
+        on_change=lambda _, state: reports.append((state.verdict, state.fast.failures)),
+        prober=peers.probe,
+        clock=now,
+    )
+    scheduler.set_targets([target(settings=replace(SETTINGS, fall=3, damping=False))])
+    await asyncio.sleep(10)
+    peers.modes[ADDRESS] = "refused"
+    await asyncio.sleep(20)
+    await scheduler.close()
+    assert reports == [(Verdict.UP, 0), (Verdict.UP, 1), (Verdict.DOWN, 3)]
 
 
 async def test_a_reload_keeps_states_and_takes_new_settings() -> None:

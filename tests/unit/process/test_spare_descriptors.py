@@ -6,6 +6,7 @@ import logging
 from contextlib import ExitStack
 
 import pytest
+from support.stages.clocks import fast_forward
 from support.waiting import until
 
 from rrdns.process import spare_descriptors as module
@@ -51,7 +52,7 @@ async def test_a_shortage_begins_closes_connections_and_ends(
         for _ in range(3):
             loop.call_exception_handler(NONE_LEFT)
         assert len(shed) == 1
-        await asyncio.sleep(0.05)
+        await fast_forward(0.05)
         loop.call_exception_handler(NONE_LEFT)
         assert len(shed) == 2
         are_left = True
@@ -61,8 +62,8 @@ async def test_a_shortage_begins_closes_connections_and_ends(
         assert len(shed) == 2
     loop.call_exception_handler(NONE_LEFT)
     assert len(shed) == 2
-    told = [record.message for record in caplog.records if record.name == "rrdns"]
-    assert told == ['event=shortage error="Too many open files"']
+    messages = [record.message for record in caplog.records if record.name == "rrdns"]
+    assert messages == ['event=shortage error="Too many open files"']
 
 
 async def test_other_errors_are_logged_as_usual(caplog: pytest.LogCaptureFixture) -> None:

@@ -5,6 +5,7 @@ import os
 from collections.abc import AsyncIterator, Callable
 
 import pytest
+from support.stages.clocks import fast_forward
 from support.waiting import until
 
 from rrdns.server import miss_scheduler as scheduler_module
@@ -100,6 +101,7 @@ class _Loop:
         self.is_owed = False
         self.misses = 0
         self.come_late = 0
+        self.wakes = 0
         self._name = name
         self._log = log
 
@@ -109,6 +111,7 @@ class _Loop:
 
     def awake(self) -> None:
         os.eventfd_read(self.wake)
+        self.wakes += 1
 
     def answer_miss(self) -> bool:
         if not self.misses:
@@ -132,17 +135,20 @@ class _Stage:
         self.loops = {name: _Loop(name, self.log) for name in "ab"}
         self.miss_scheduler: MissScheduler
 
+    async def woken(self, count: int) -> None:
+        await until(lambda: sum(loop.wakes for loop in self.loops.values()) >= count, "wake-ups")
+
     async def answered(self, count: int) -> None:
         await until(lambda: len(self.log) >= count, f"{count} answers")
 
 
 @pytest.fixture
 async def stage() -> AsyncIterator[_Stage]:
-    made = _Stage()
-    made.miss_scheduler = MissScheduler(list(made.loops.values()))
-    yield made
-    made.miss_scheduler.close()
-    for loop in made.loops.values():
+    stage = _Stage()
+    stage.miss_scheduler = MissScheduler(list(stage.loops.values()))
+    yield stage
+    stage.miss_scheduler.close()
+    for loop in stage.loops.values():
         os.close(loop.wake)
 
 
@@ -162,7 +168,7 @@ async def test_loops_that_wait_together_take_turns(
     monkeypatch.setattr(scheduler_module, "_SLICE_SECONDS", -1.0)
     stage.loops["a"].miss(3)
     stage.loops["b"].miss(3)
-    await asyncio.sleep(0.01)
+    await stage.woken(2)
     assert stage.log == []
     monkeypatch.setattr(scheduler_module, "_SLICE_SECONDS", SLICE_SECONDS)
     await stage.answered(6)
@@ -174,12 +180,12 @@ async def test_a_loop_that_wakes_the_scheduler_again_has_no_more_turns_than_othe
 ) -> None:
     monkeypatch.setattr(scheduler_module, "_SLICE_SECONDS", -1.0)
     stage.loops["a"].miss(10)
-    await asyncio.sleep(0.01)
+    await stage.woken(1)
     # Wake the scheduler again for an already queued loop, as the TCP loop does when it runs out of
     # descriptors.
     stage.loops["a"].miss(10)
     stage.loops["b"].miss(10)
-    await asyncio.sleep(0.01)
+    await stage.woken(3)
     monkeypatch.setattr(scheduler_module, "_SLICE_SECONDS", SLICE_SECONDS)
     await stage.answered(30)
     assert stage.log[:20].count("b") == 10
@@ -224,5 +230,5 @@ async def test_a_closed_scheduler_answers_no_more(stage: _Stage) -> None:
     stage.miss_scheduler.close()
     answered = len(stage.log)
     stage.loops["b"].miss(1)
-    await asyncio.sleep(0.05)
+    await fast_forward(60)
     assert len(stage.log) == answered

@@ -16,7 +16,7 @@ from dataclasses import fields, replace
 import pytest
 from support.stages.executors import require_native
 from support.stages.udp import CONFIG, DEADLINE_SECONDS, MX1, SNAPSHOT, TABLE, MakeLoop, client
-from support.waiting import wait_until
+from support.waiting import until, wait_until
 from support.wire.queries import make_query, opt
 from support.worlds.assessments import Assessed
 from support.worlds.tables import first_address, rcode
@@ -27,6 +27,7 @@ from rrdns.model.rrtypes import ANY, NOERROR
 from rrdns.model.settings import Limits
 from rrdns.selection.snapshot import make_snapshot
 from rrdns.server.implementations import NativeKind
+from rrdns.server.miss_scheduler import MissScheduler
 from rrdns.server.sockets import bind_all
 from rrdns.table.compiler import compile_table
 from rrdns.table.table import Table
@@ -117,11 +118,13 @@ async def test_misses_wake_the_event_loop(make_native_loop: MakeLoop) -> None:
 
     event_loop = asyncio.get_running_loop()
     with ExitStack() as stack:
-        stack.callback(NativeKind().serve_misses([loop.loop]))
+        scheduler = MissScheduler([loop.loop])
+        stack.callback(scheduler.close)
         with client(port) as asker:
             asker.setblocking(False)
-            for pause in (0.0, 0.0, 0.01, 0.0):
-                await asyncio.sleep(pause)
+            for is_asleep in (False, False, True, False):
+                if is_asleep:
+                    await until(lambda: not scheduler._queue, "the scheduler to sleep")
                 for _ in range(50):
                     asker.send(MISS)
                 for _ in range(50):

@@ -2,6 +2,7 @@ import asyncio
 from collections.abc import Callable
 
 import pytest
+from support.stages.clocks import in_idle_time
 from support.stages.tcp import (
     MX1,
     STRANGERS,
@@ -24,6 +25,7 @@ from rrdns.server.tcp_fairness import MISSES_AT_ONCE, Turns
 # --- Idle timeouts and connection limits ------------------------------------------------------
 
 
+@in_idle_time
 async def test_a_client_that_never_reads_is_bounded_and_cut() -> None:
     limits = Limits(exempt=(), tcp_idle_timeout_seconds=0.3)
     async with serving(limits=limits, snapshot=big_snapshot(200)) as stage:
@@ -92,7 +94,7 @@ async def test_who_waits_for_an_answer_is_not_idle(
     # Disable the scheduler, so that the queries that the compiled loops queue stay unanswered.
     monkeypatch.setattr("support.stages.tcp.MissScheduler", lambda _: None)
 
-    async with serving(kind, limits=Limits(exempt=(), tcp_idle_timeout_seconds=0.05)) as stage:
+    async with serving(kind) as stage:
         server = stage.server
 
         def idle() -> int:
@@ -105,6 +107,7 @@ async def test_who_waits_for_an_answer_is_not_idle(
         misses = 1 if kind == "native" else MISSES_AT_ONCE + 1
         writer.write(framed(*[make_query(MX1, ANY)] * misses))
         await until(lambda: turns or (kind == "native" and not server.sleep()), "a miss to wait")
+        server.set_limits(Limits(exempt=(), tcp_idle_timeout_seconds=0.05))
         silent, _ = await stage.connect()
         await until(lambda: idle() == 1, "the younger one to be cut")
         assert await is_cut(silent)

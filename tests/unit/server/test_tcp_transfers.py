@@ -9,6 +9,7 @@ import dns.edns
 import dns.message
 import dns.rcode
 import pytest
+from support.stages.clocks import in_idle_time
 from support.stages.secondaries import FLEET, RING, signed, transferable
 from support.stages.tcp import Stage, big_snapshot, framed, is_cut, message, opened, serving
 from support.waiting import until
@@ -126,18 +127,20 @@ async def test_a_snapshot_stays_as_it_was_when_the_transfer_began() -> None:
         assert await received(reader, query)
 
 
+@in_idle_time
 async def test_who_takes_nothing_is_cut_and_who_reads_slowly_is_not(
     kind: str, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
     monkeypatch.setattr(tcp_module, "_SWEEP_SECONDS", 0.05)
-    limits = Limits(exempt=(), tcp_idle_timeout_seconds=0.6)
-    async with serving(kind, limits=limits, snapshot=BIG) as stage:
+    async with serving(kind, snapshot=BIG) as stage:
         slow = signed("example.com", "AXFR")
         reader = await begun(stage, slow, receive_bytes=4096)
         _, writer = await stage.connect(receive_bytes=4096)
         writer.transport.pause_reading()  # type: ignore[attr-defined]
         writer.write(framed(signed("example.com", "AXFR").to_wire()))
-        await opened(stage, 2)
+        # The compiled loops follow the real clock, until they hand a transfer to the event loop.
+        await until(lambda: len(stage.server.transfers._open) == 2, "both transfers")
+        stage.server.set_limits(Limits(exempt=(), tcp_idle_timeout_seconds=0.6))
         while stage.server.connections == 2:
             await reader.readexactly(2000)
             await asyncio.sleep(0.05)

@@ -2,9 +2,11 @@
 
 import asyncio
 import socket
+import time
 from collections.abc import AsyncIterator
-from contextlib import AsyncExitStack, suppress
+from contextlib import AsyncExitStack
 from dataclasses import replace
+from types import SimpleNamespace
 
 import pytest
 from support.waiting import until
@@ -15,6 +17,7 @@ from rrdns.model.endpoints import Endpoint
 from rrdns.model.errors import StartError
 from rrdns.model.names import Name, from_text
 from rrdns.server import implementations as kinds
+from rrdns.server import udp
 from rrdns.service import answers
 from rrdns.service.answers import Answers
 from rrdns.service.publisher import Publisher
@@ -27,6 +30,7 @@ TEXT = (
 )
 SHOP = from_text("shop.test.")
 NOTIFY = 0x2400
+TC = 0x02
 
 
 class Stage:
@@ -97,16 +101,19 @@ async def test_a_reload_does_not_lift_the_limit_of_the_machine(stage: Stage) -> 
     other.close()
 
 
-async def test_changed_zones_forget_no_account_of_a_client(stage: Stage) -> None:
-    limits = "limits: {exempt: [], responses_per_second: 1, slip: 0}\n"
+async def test_changed_zones_forget_no_account_of_a_client(stage, monkeypatch):
+    # The clock stands still, so that the client never gets new credit.
+    monkeypatch.setattr(udp, "time", SimpleNamespace(monotonic=lambda: 1000.0, time=time.time))
+    limits = "limits: {exempt: [], responses_per_second: 1, slip: 1}\n"
     query = make_query("www.example.com.", "A")
+
     await stage.publisher.revise(lambda _: configure(limits + TEXT))
+    are_truncated = []
     for _ in range(5):
         await stage.publisher.revise(replace)
-        with suppress(TimeoutError):
-            async with asyncio.timeout(0.05):
-                await stage.ask(query)
-    assert sum(stage.answers.traffic().rate_limited.values()) >= 1
+        are_truncated.append(bool((await stage.ask(query))[2] & TC))
+    assert are_truncated == [False, True, True, True, True]
+    await until(lambda: sum(stage.answers.traffic().rate_limited.values()) == 4, "the count")
 
 
 async def test_a_secondary_may_have_many_connections(stage: Stage) -> None:

@@ -1,13 +1,13 @@
 """Tests the publisher in isolation: when it publishes, its listeners, and failures."""
 
 import asyncio
-import contextlib
 import threading
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 from pathlib import Path
 
 import pytest
+from support.waiting import until
 from support.worlds.assessments import Assessed
 from support.worlds.tables import CONFIGURATION
 
@@ -106,15 +106,13 @@ async def test_a_failed_publish_is_tried_again_and_the_last_table_answers(
     publisher.note_change()
     assert publisher.table is outlet.tables[-1]
     assert list(publisher.troubles()) == ["a change could not be published: see the log"]
-    with contextlib.suppress(TimeoutError):
-        async with asyncio.timeout(0.05):
-            await publisher.published()
-            raise AssertionError("nothing was published")
+    published = asyncio.create_task(publisher.published())
+    await until(lambda: caplog.text.count("event=publish_failed") >= 3, "further attempts")
+    assert not published.done()
     outlet.refuses = False
-    await publisher.published()
+    await published
     assert list(publisher.troubles()) == []
     assert publisher.table.generation == 2
-    assert caplog.text.count("event=publish_failed") >= 2
 
 
 async def test_a_revised_configuration_is_adopted_before_it_is_served(config: Config) -> None:
@@ -132,7 +130,7 @@ async def test_a_revised_configuration_is_adopted_before_it_is_served(config: Co
     assert len(outlet.ready) == 1
 
 
-async def test_a_quick_revision_waits_for_no_thread_and_signs_nothing(config: Config) -> None:
+async def test_a_revision_is_made_in_a_thread_and_then_signed(config: Config) -> None:
     makers, signs = [], []
 
     def make(now: Config) -> Config:

@@ -86,11 +86,16 @@ async def test_a_signal_ends_serve(stage: Stage, number: signal.Signals) -> None
     assert len(lines) == 2
 
 
-async def test_a_stop_during_the_first_round_does_not_wait_for_it(stage: Stage) -> None:
-    await stage.peers.add("127.0.4.1", silent)
-    stage.write("127.0.4.1")
-    asyncio.get_running_loop().call_later(0.05, os.kill, os.getpid(), signal.SIGTERM)
-    await serve(stage.loaded(), notify=False)
+async def test_a_stop_during_the_first_round_does_not_wait_for_it(stage, monkeypatch):
+    async def stop_the_server(reader, writer):
+        os.kill(os.getpid(), signal.SIGTERM)
+        await silent(reader, writer)
+
+    monkeypatch.setattr("rrdns.service.checks._FIRST_ROUND_SECONDS", 3600)
+    await stage.peers.add("127.0.4.1", stop_the_server)
+    stage.write("127.0.4.1", timeout="10m")
+    async with asyncio.timeout(60):
+        await serve(stage.loaded(), notify=False)
 
 
 async def test_a_busy_port_is_reported_and_leaves_no_control_socket(stage: Stage) -> None:

@@ -61,7 +61,7 @@ async def test_a_change_that_cannot_be_published_is_tried_again(
     stage: Stage, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
     monkeypatch.setattr(publisher, "_RETRY_SECONDS", 0.05)
-    tries = 0
+    tries, is_broken = 0, True
     really = compiler.compile_table
 
     for address in ("127.0.4.1", "127.0.4.2"):
@@ -71,7 +71,7 @@ async def test_a_change_that_cannot_be_published_is_tried_again(
     def compile_table(*words: Any) -> Any:
         nonlocal tries
         tries += 1
-        if tries <= 20:
+        if is_broken:
             raise RuntimeError("a bug")
         return really(*words)
 
@@ -84,6 +84,7 @@ async def test_a_change_that_cannot_be_published_is_tried_again(
         assert await stage.addresses() == {"127.0.4.1", "127.0.4.2"}
         message = "a change could not be published: see the log\n"
         assert await healthz(stage) == (503, message)
+        is_broken = False
         await until(lambda: not service.view().troubles, "it is published")
         assert await stage.addresses() == {"127.0.4.1"}
     assert "event=publish_failed" in caplog.text

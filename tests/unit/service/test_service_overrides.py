@@ -3,8 +3,7 @@
 import asyncio
 
 import pytest
-from support.smtp.peers import silent
-from support.stages.service import REFUSES, Stage
+from support.stages.service import GREETS, REFUSES, Stage
 from support.waiting import until
 
 from rrdns.model.targets import Verdict
@@ -71,8 +70,8 @@ async def test_up_beats_failing_probes_and_probing_goes_on(stage: Stage) -> None
             return bool(node["last"]["at"] > probed)
 
         await until(again, "another probe")
-        told = explanation(service.view(), "mx1.example.com", "A")["text"]
-        assert any("up by an operator's override" in line for line in told)
+        lines = explanation(service.view(), "mx1.example.com", "A")["text"]
+        assert any("up by an operator's override" in line for line in lines)
         await put(stage, "server2", None)
         assert await stage.addresses() == {ONE}
 
@@ -112,13 +111,13 @@ async def test_an_override_that_ends_by_itself_is_published(stage: Stage) -> Non
         await until(both, "the end of the override")
 
 
-async def test_an_override_before_the_first_answer_counts_for_it(
-    stage: Stage, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setattr("rrdns.service.checks._FIRST_ROUND_SECONDS", 0.5)
+async def test_an_override_before_the_first_answer_counts_for_it(stage: Stage) -> None:
+    async def greets_after_the_override(reader, writer):
+        await until(lambda: stage.service.operator_overrides.current, "the override")
+        await GREETS(reader, writer)
 
     await stage.peers.add(ONE)
-    await stage.peers.add(TWO, silent)
+    await stage.peers.add(TWO, greets_after_the_override)
     stage.write(ONE, TWO)
 
     async def early() -> OverrideResult:

@@ -3,6 +3,7 @@ from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager, suppress
 
 import pytest
+from support.stages.clocks import in_idle_time
 from support.waiting import until
 
 from rrdns.model.endpoints import Endpoint
@@ -70,6 +71,7 @@ async def close(*opened: Streams) -> None:
             await writer.wait_closed()
 
 
+@in_idle_time
 async def test_a_client_that_sends_no_whole_request_is_cut_off() -> None:
     connections = bounded(head_seconds=0.2)
     async with serving(connections) as endpoint:
@@ -81,6 +83,7 @@ async def test_a_client_that_sends_no_whole_request_is_cut_off() -> None:
         await close(silent, slow)
 
 
+@in_idle_time
 async def test_an_active_client_keeps_its_connection_until_it_idles_too_long() -> None:
     connections = bounded(head_seconds=30, request_seconds=0.2)
     async with serving(connections) as endpoint:

@@ -8,6 +8,8 @@ from ipaddress import ip_network
 
 import pytest
 from support.servers.fake_resolver import fake_resolver
+from support.stages.clocks import fast_forward
+from support.waiting import until
 from support.worlds.configurations import with_section
 from support.worlds.tables import CONFIGURATION, configure
 
@@ -51,11 +53,11 @@ async def started(other_servers=(), **changes):
 
 async def test_a_text_is_answered_until_its_end():
     async with started() as (publisher, acme):
-        assert (await acme.set_texts("mx1.example.com", ["one"], 0.2))["troubles"] == []
+        assert (await acme.set_texts("mx1.example.com", ["one"], 500))["troubles"] == []
+        await fast_forward(400)
         assert texts(publisher) == {b"\x03one"}
-        async with asyncio.timeout(30):
-            while texts(publisher):
-                await asyncio.sleep(0.01)
+        await fast_forward(100)
+        await until(lambda: not texts(publisher), "the expiry")
 
 
 async def test_a_reload_keeps_the_texts():
@@ -87,10 +89,10 @@ async def test_an_update_is_answered_once_it_is_applied():
 
 async def test_a_forwarded_record_expires_with_the_original():
     async with started() as (publisher, acme):
-        assert await carried_out(acme, Change(MX1, b"\x03one"), seconds=1) == NOERROR
-        async with asyncio.timeout(30):
-            while texts(publisher):
-                await asyncio.sleep(0.01)
+        assert await carried_out(acme, Change(MX1, b"\x03one"), seconds=500) == NOERROR
+        assert texts(publisher) == {b"\x03one"}
+        await fast_forward(500)
+        await until(lambda: not texts(publisher), "the expiry")
 
 
 @pytest.mark.parametrize(

@@ -1,6 +1,7 @@
 """Tests the notification channels with real programs, an HTTP server and a small mail server."""
 
 import asyncio
+import fcntl
 import json
 import ssl
 import sys
@@ -14,6 +15,8 @@ from aiohttp import web
 from aiosmtpd.controller import Controller
 from aiosmtpd.smtp import AuthResult
 from support.machines.ports import free_port
+from support.stages.clocks import fast_forward
+from support.waiting import until
 
 from rrdns.features.alerts import channels as alerthooks
 from rrdns.features.alerts.channels import (
@@ -84,10 +87,15 @@ async def test_a_command_line_may_be_one_text(tmp_path: Path) -> None:
         await Command(["it's gone"]).send(MESSAGE)
 
 
-async def test_a_program_need_not_read_and_may_leave_a_child_behind() -> None:
-    code = "os.close(0); os.fork() or time.sleep(25)"
-    async with asyncio.timeout(20):
-        await Command(python(code)).send({**MESSAGE, "more": "x" * 1_000_000})
+async def test_a_program_need_not_read_and_may_leave_a_child_behind(tmp_path, monkeypatch):
+    monkeypatch.setattr(alerthooks, "_SECONDS", 3600)
+    path = tmp_path / "lock"
+    # The child lives for as long as this test holds the lock.
+    code = f"import fcntl; os.close(0); os.fork() or fcntl.flock(open('{path}'), fcntl.LOCK_SH)"
+    with path.open("w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        async with asyncio.timeout(60):
+            await Command(python(code)).send({**MESSAGE, "more": "x" * 1_000_000})
 
 
 @pytest.mark.parametrize(
@@ -104,22 +112,31 @@ async def test_a_program_need_not_read_and_may_leave_a_child_behind() -> None:
             "/bin/sh exited with status 3",
             "not found: https://***/***",
         ),
+        (python("sys.exit(3)"), f"{sys.executable} exited with status 3", ""),
         (["/bin/sh", "-c", "kill -9 $$"], "/bin/sh was ended by SIGKILL", ""),
-        (python("time.sleep(60)"), f"{sys.executable} did not finish within 0.5 s", ""),
-        (
-            ["/bin/sh", "-c", "echo wait >&2; sleep 60"],
-            "/bin/sh did not finish within 0.5 s",
-            "wait",
-        ),
     ],
 )
-async def test_a_program_that_fails(
-    command: list[str], why: str, detail: str, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setattr(alerthooks, "_SECONDS", 0.5 if "60" in command[-1] else 30.0)
+async def test_a_program_that_fails(command: list[str], why: str, detail: str) -> None:
     with pytest.raises(HookError) as error:
         await Command(command).send(MESSAGE)
     assert (str(error.value), error.value.detail) == (why, detail)
+
+
+@pytest.mark.parametrize("detail", ["", "wait"])
+async def test_a_program_that_hangs(tmp_path, monkeypatch, detail):
+    monkeypatch.setattr(alerthooks, "_SECONDS", 500)
+    marker = tmp_path / "started"
+    # The end of its input shows the script that the time limit has begun.
+    script = 'cat >/dev/null; printf "$1" >&2; touch "$0"; sleep 600'
+    sending = asyncio.create_task(
+        Command(["/bin/sh", "-c", script, str(marker), detail]).send(MESSAGE)
+    )
+    await until(marker.exists)
+    await fast_forward(500)
+    await until(sending.done)
+    with pytest.raises(HookError, match=r"^/bin/sh did not finish within 500 s$") as error:
+        await sending
+    assert error.value.detail == detail
 
 
 async def _page(handler: Any) -> tuple[web.AppRunner, str]:

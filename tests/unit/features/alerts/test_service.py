@@ -3,13 +3,14 @@
 import asyncio
 import json
 import threading
-import time
 from contextlib import AsyncExitStack
 from dataclasses import replace
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
+from support.stages.clocks import in_idle_time
 from support.waiting import until
 from support.worlds.configurations import with_section
 from support.worlds.views import cluster, host, make_view, state
@@ -43,8 +44,10 @@ class Inbox:
         self.trouble = ""
         self.kind = HookError
         self.hangs = False
+        self.attempts = 0
 
     async def send(self, message: Any) -> None:
+        self.attempts += 1
         if self.hangs:
             await asyncio.Event().wait()
         if self.trouble:
@@ -89,14 +92,24 @@ class Stage:
     def __init__(self, directory: Path | None, alerts: AlertSettings = COMMAND) -> None:
         self.view = make_view()
         self.cluster = None
+        self._evaluations = 0
         self.config = with_section(self.view.config, ALERTS, alerts)
         self.part = Alerts(
             Publisher(self.config),  # type: ignore[arg-type]
-            lambda: self.view,
+            self._evaluated_view,
             lambda: None if directory is None else AlertFile(directory),
             cluster=lambda: self.cluster,
         )
         self.stack = AsyncExitStack()
+
+    def _evaluated_view(self) -> View:
+        self._evaluations += 1
+        return self.view
+
+    async def settled(self) -> None:
+        """Wait for more evaluations than any alert of these tests needs to fire or to resolve."""
+        enough = self._evaluations + 20
+        await until(lambda: self._evaluations > enough, "further evaluations")
 
     async def __aenter__(self) -> "Stage":
         await self.part.start(self.stack)
@@ -202,7 +215,7 @@ async def test_a_restart_sends_nothing_twice(inbox: Inbox, tmp_path: Path) -> No
         async with Stage(tmp_path) as stage:
             stage.view = cluster()
             await until(lambda: inbox.said == [("firing", NODE)])
-            await asyncio.sleep(0.1)
+            await stage.settled()
     async with Stage(tmp_path):
         await until(lambda: inbox.said == [("firing", NODE), ("resolved", NODE)])
 
@@ -232,20 +245,22 @@ async def test_a_server_that_is_killed_goes_on_to_count(
 async def test_a_server_skips_one_evaluation_after_a_stall(
     inbox: Inbox, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    looks: list[float] = []
+    # The clock's readings at the start and before each evaluation. The last one repeats.
+    readings, evaluated_at = [0, 0.01, 1, 1.01, 2, 3, 3.01], []
+    clock = SimpleNamespace(now=0)
 
-    async def look(*_: object) -> None:
-        looks.append(time.monotonic())
+    def monotonic() -> float:
+        clock.now = readings.pop(0) if readings else clock.now
+        return clock.now
 
-    monkeypatch.setattr(Alerts, "_evaluate", look)
-    monkeypatch.setattr(service, "EVALUATION_SECONDS", 0.1)
+    async def evaluate(*_: object) -> None:
+        evaluated_at.append(clock.now)
+
+    monkeypatch.setattr(Alerts, "_evaluate", evaluate)
+    monkeypatch.setattr(service, "time", SimpleNamespace(monotonic=monotonic))
     async with Stage(None):
-        await until(lambda: looks)
-        count = len(looks)
-        time.sleep(0.3)  # noqa: ASYNC251 - nothing runs meanwhile
-        awake_at = time.monotonic()
-        await until(lambda: len(looks) > count)
-    assert looks[count] - awake_at > 0.09
+        await until(lambda: len(evaluated_at) >= 4)
+    assert evaluated_at[:4] == [0.01, 1.01, 3, 3.01]
 
 
 async def test_a_disk_that_hangs_delays_nothing(
@@ -280,7 +295,7 @@ async def test_a_hook_that_fails_is_tried_again_also_after_a_restart(
         assert stage.part.state is not None
         (hook,) = stage.part.state.hooks
         assert (hook.name, hook.waiting, hook.trouble) == ("command", 1, "no money")
-        await asyncio.sleep(0.1)
+        await until(lambda: inbox.attempts >= 3, "further attempts")
     assert caplog.text.count("event=alert_not_told") == 1
     assert len(json.loads((tmp_path / "alerts.json").read_text())["waiting"]["command"]) == 1
     inbox.trouble = ""
@@ -302,6 +317,7 @@ async def test_a_test_message_says_that_nothing_is_wrong(inbox: Inbox) -> None:
     assert message["alerts"][0]["annotations"]["description"].startswith("No action is needed")
 
 
+@in_idle_time
 async def test_a_hook_that_hangs_delays_no_stop(inbox: Inbox) -> None:
     inbox.hangs = True
     async with Stage(None) as stage:
@@ -319,7 +335,7 @@ async def test_a_reload_changes_the_channels(inbox: Inbox) -> None:
         await until(lambda: inbox.said == [("firing", NODE)])
         # Adding a channel does not repeat alerts that were already sent.
         stage.part.adopt(with_section(stage.config, ALERTS, replace(COMMAND, mail=("root",))))
-        await asyncio.sleep(0.1)
+        await stage.settled()
         assert inbox.said == [("firing", NODE)]
         stage.part.adopt(stage.config)
         assert stage.part.state is None
@@ -365,7 +381,7 @@ async def test_in_a_cluster_one_server_sends(inbox: Inbox, monkeypatch: pytest.M
         # ns2 was responsible for sending the alert. When it leaves, ns1 must not send the alert
         # again.
         stage.view, stage.cluster = cluster(), member("ns1", "ns1")
-        await asyncio.sleep(0.2)
+        await stage.settled()
         assert inbox.said == []
         stage.view, stage.cluster = make_view(), member("ns1", "ns1")
         await until(lambda: inbox.said == [("resolved", NODE)])
@@ -383,7 +399,7 @@ async def test_an_alert_that_a_peer_sent_is_not_sent_again(inbox: Inbox) -> None
         stage.cluster = member("ns2", "ns1", "ns2")._replace(sent_alerts=names[-1])
         await until(lambda: stage.part.state is not None and stage.part.state.alerts)
         stage.cluster = member("ns2", "ns2")
-        await asyncio.sleep(0.2)
+        await stage.settled()
     assert inbox.said == [("firing", NODE)]
 
 

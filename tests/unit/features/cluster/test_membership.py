@@ -279,9 +279,13 @@ async def test_a_password_works_before_and_after_etcd_requires_it(
         ):  # fmt: skip
             await asyncio.to_thread(guarded.ctl, *words.split())
         assert set((await client.read("/rrdns/"))[1]) == {"/rrdns/1/one"}
-        # Wait until the token has expired; etcd removes expired tokens once a second.
-        await asyncio.sleep(2.5)
-        assert set((await client.read("/rrdns/"))[1]) == {"/rrdns/1/one"}
+        # A request renews its token, so each pause is longer, until one outlasts the token.
+        token, pause_seconds = client._metadata, 1.0
+        while client._metadata == token:
+            pause_seconds *= 2
+            assert pause_seconds < 60
+            await asyncio.sleep(pause_seconds)
+            assert set((await client.read("/rrdns/"))[1]) == {"/rrdns/1/one"}
 
 
 async def test_a_wake_up_that_was_not_written_is_written_later(

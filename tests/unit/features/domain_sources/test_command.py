@@ -1,9 +1,11 @@
 """Tests the `command` domain source by running real programs."""
 
+import asyncio
 import sys
 from pathlib import Path
 
 import pytest
+from support.stages.clocks import fast_forward
 from support.waiting import until
 
 from rrdns.features.domain_sources import command as module
@@ -54,9 +56,14 @@ async def test_a_script_that_cannot_be_started(tmp_path: Path) -> None:
 
 async def test_one_that_hangs_is_ended_with_all_that_it_started(tmp_path: Path) -> None:
     pid = tmp_path / "pid"
-    script = f"sleep 60 & echo $! > {pid}; wait"
-    with pytest.raises(FetchError, match=r"not done within 0\.5 s") as caught:
-        await _fetch("sh", "-c", script, timeout=0.5)
+    # More output than a pipe holds: when it is written, the time limit has begun.
+    script = f"head -c 1000000 /dev/zero; sleep 600 & echo $! > {pid}; wait"
+    fetching = asyncio.create_task(_fetch("sh", "-c", script, timeout=500))
+    await until(lambda: pid.exists() and pid.read_text(), "the start of the program")
+    await fast_forward(500)
+    await until(fetching.done, "the timeout")
+    with pytest.raises(FetchError, match="not done within 500 s") as caught:
+        await fetching
     assert caught.value.trouble is FailureReason.TIMEOUT
 
     def is_gone() -> bool:

@@ -5,6 +5,7 @@ import time
 from collections.abc import Callable
 
 import pytest
+from support.stages.clocks import fast_forward
 from support.waiting import until
 
 from rrdns.features.domain_sources import polling as listsource
@@ -74,13 +75,13 @@ async def test_any_error_is_reported_and_followed_by_another_try(
     fetcher = _Fetcher(
         TypeError("odd"), UnicodeError("odd"), FetchError(FailureReason.REFUSED, "no")
     )
-    found = follow(fetcher)
+    source = follow(fetcher)
     try:
-        await until(lambda: found.state.domains, "the list")
-        assert found.state.failures["local"] == 2
-        assert found.state.failures["refused"] == 1
+        await until(lambda: source.state.domains, "the list")
+        assert source.state.failures["local"] == 2
+        assert source.state.failures["refused"] == 1
     finally:
-        found.close()
+        source.close()
     assert "event=source_works_again" in caplog.text or fetcher.fetched == 4
 
 
@@ -89,7 +90,7 @@ async def test_a_missing_library_is_no_end(
 ) -> None:
     monkeypatch.setattr(listsource, "_RETRY_SECONDS", 0.001)
     monkeypatch.setattr(listsource, "_DEAF_SECONDS", 0.001)
-    found = follow(_Fetcher())
+    source = follow(_Fetcher())
     lacking = [FetchError(FailureReason.LOCAL, "not installed")]
 
     def fetcher_for(_: Source) -> Fetcher:
@@ -99,10 +100,10 @@ async def test_a_missing_library_is_no_end(
 
     monkeypatch.setattr(listsource, "fetcher_for", fetcher_for)
     try:
-        await until(lambda: found.state.domains, "the list")
-        assert found.tried.is_set()
+        await until(lambda: source.state.domains, "the list")
+        assert source.tried.is_set()
     finally:
-        found.close()
+        source.close()
 
 
 @pytest.mark.parametrize(
@@ -122,15 +123,15 @@ async def test_a_source_is_left_alone_as_long_as_it_wants(
     follow: Callable[[Fetcher], ListSource],
 ) -> None:
     fetcher = _Fetcher(FetchError(FailureReason.REFUSED, "429", 0.5))
-    found = follow(fetcher)
+    began = time.monotonic()
+    source = follow(fetcher)
     try:
-        await found.tried.wait()
-        began = time.monotonic()
-        found.refresh()
-        await until(lambda: found.state.domains, "the list")
-        assert time.monotonic() - began > 0.4
+        await source.tried.wait()
+        source.refresh()
+        await until(lambda: source.state.domains, "the list")
+        assert time.monotonic() - began >= 0.5
     finally:
-        found.close()
+        source.close()
 
 
 async def test_a_source_without_change_notifications_is_polled_more_often(
@@ -140,17 +141,18 @@ async def test_a_source_without_change_notifications_is_polled_more_often(
 ) -> None:
     caplog.set_level("INFO")
     monkeypatch.setattr(listsource, "_DEAF_SECONDS", 0.001)
-    monkeypatch.setattr(listsource, "_LISTEN_AGAIN_SECONDS", 0.2)
+    monkeypatch.setattr(listsource, "_LISTEN_AGAIN_SECONDS", 500)
     fetcher = _Fetcher(deaf=FetchError(FailureReason.REFUSED, "a pooler"))
-    found = follow(fetcher)
+    source = follow(fetcher)
     try:
-        await until(lambda: found.state.trouble is not None, "the trouble")
-        assert found.state.trouble == "change notifications do not work: a pooler"
-        assert found.state.failures["listen"] == 1
+        await until(lambda: source.state.trouble is not None, "the trouble")
+        assert source.state.trouble == "change notifications do not work: a pooler"
+        assert source.state.failures["listen"] == 1
         await until(lambda: fetcher.fetched > 2, "more fetches")
-        await until(lambda: found.state.trouble is None, "the end of it")
+        await fast_forward(500)
+        await until(lambda: source.state.trouble is None, "the end of it")
     finally:
-        found.close()
+        source.close()
     assert caplog.text.count("event=listen_failed") == 1
     assert "event=listen_works_again" in caplog.text
 

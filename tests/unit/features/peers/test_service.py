@@ -1,8 +1,10 @@
 """Tests a server with a peer: differences, overrides, reloads, and skipping its own address."""
 
 import asyncio
+import time
 from dataclasses import replace
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 from support.servers.answering import answering
@@ -36,6 +38,8 @@ async def test_a_drain_and_a_forgotten_reload_are_reported(
 ) -> None:
     monkeypatch.setattr(others, "_CONFIRM_SECONDS", 0.02)
     monkeypatch.setattr(others, "_AGAIN_SECONDS", 0.05)
+    # Only an override or a reload starts another comparison.
+    monkeypatch.setattr(others, "_ROUND_SECONDS", 3600)
     stage.write(ONE, TWO, check="none")
     async with answering(make_snapshot(load(stage.path).config, {})) as other:
         _name(stage.path, other.endpoint)
@@ -96,6 +100,10 @@ async def test_a_difference_keeps_its_age_after_a_restart_or_a_new_peer(
     tmp_path: Path, stage: Stage, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(others, "_CONFIRM_SECONDS", 0.02)
+    # The saved time is converted between two clocks, so they stand still.
+    later = time.monotonic() + 3600
+    clocks = SimpleNamespace(monotonic=lambda: later, time=lambda: 1_800_000_000.0)
+    monkeypatch.setattr(others, "time", clocks)
     seen: list[float] = []
 
     def patience(_: PeerMonitor, difference: OpenDifference) -> float:
@@ -116,9 +124,7 @@ async def test_a_difference_keeps_its_age_after_a_restart_or_a_new_peer(
                 seen.append(min(seen))
                 count = len(seen)
                 await until(lambda: len(seen) > count, "it is asked again")  # noqa: B023
-    # Allow a small error, because the monotonic and the system clock are not read at the same
-    # instant.
-    assert max(seen) - min(seen) < 0.1
+    assert max(seen) - min(seen) < 0.001
 
 
 async def test_without_others_the_names_of_all_servers_are_reported(stage: Stage) -> None:
@@ -157,8 +163,15 @@ async def test_an_override_of_a_cluster_gets_time_to_arrive(
             # instead of as differing.
             assert len(late.unlike) == 1
             monkeypatch.setattr(others, "_OVERRIDE_SECONDS", 60.0)
+            comparisons, compare = [], PeerMonitor._is_unlike
+
+            async def recorded(*arguments):
+                comparisons.append(await compare(*arguments))
+                return comparisons[-1]
+
+            monkeypatch.setattr(PeerMonitor, "_is_unlike", recorded)
             waiting = asyncio.create_task(service.features.get("peers").after_override(shared))
-            await asyncio.sleep(0.05)
+            await until(lambda: len(comparisons) >= 2, "a repeated comparison")
             other.snapshot = service.publisher.table.snapshot
             assert (await waiting).unlike == ()
             monkeypatch.setattr(service.features.get("peers"), "_watches", {})

@@ -20,14 +20,16 @@ def snapshot(directory: Path, text: str) -> Snapshot:
     return make_snapshot(load_text(directory, text), {})
 
 
-async def test_a_difference_counts_after_its_time_and_ends(tmp_path: Path) -> None:
+async def test_a_difference_counts_after_its_time_and_ends(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     here = snapshot(tmp_path, FILTERED)
     patience = 1e9
     watch = PeerWatch
     async with answering(snapshot(tmp_path, FILTERED.replace("2.11", "2.12"))) as other:
 
-        def wait(found: OpenDifference) -> float:
-            assert found.here == {"192.0.2.11"}
+        def wait(difference: OpenDifference) -> float:
+            assert difference.here == {"192.0.2.11"}
             return patience
 
         watch = PeerWatch(other.endpoint, lambda: here, wait)
@@ -51,6 +53,7 @@ async def test_a_difference_counts_after_its_time_and_ends(tmp_path: Path) -> No
         asked = other.asked
         await watch.check_liveness()
         assert (other.asked, watch.is_well) == (asked + 1, True)
+    monkeypatch.setattr("rrdns.dns.client.direct._TIMEOUT_SECONDS", 0.01)
     await watch.check_liveness()
     assert not watch.is_well
 
@@ -122,10 +125,10 @@ async def test_each_address_has_a_time_of_its_own(
 def test_the_subject_of_a_difference(
     kind: Kind, here: set[str], there: set[str], about: set[str]
 ) -> None:
-    found = OpenDifference(
+    difference = OpenDifference(
         Question(kind, from_text("a.test."), 1), AnswerSet(here), AnswerSet(there), 0.0
     )
-    assert set(found.about) == about
+    assert set(difference.about) == about
 
 
 async def test_it_is_silent_after_two_looks(

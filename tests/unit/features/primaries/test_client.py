@@ -5,6 +5,7 @@ from collections.abc import Iterator
 
 import dns.message
 import pytest
+from support.stages.clocks import in_idle_time
 from support.stages.primary import KEY, Answers, message, plainly, scripted, signed, soa
 
 from rrdns.features.primaries import client as module
@@ -68,10 +69,11 @@ async def test_the_first_primary_that_answers_well_counts() -> None:
             )
 
 
+@in_idle_time
 async def test_a_primary_that_does_not_answer_ixfr_gets_an_axfr_query(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    monkeypatch.setattr(module, "_SILENCE_SECONDS", 3.0)
+    monkeypatch.setattr(module, "_SILENCE_SECONDS", 0.2)
     silence: list[bytes | None] = [None]
     async with scripted(WHOLE) as server:
         version = (await fetch(APEX, [server.at()], None, PrimarySettings())).version
@@ -134,6 +136,7 @@ async def test_an_older_serial_is_the_owner_s_wish_only_if_all_have_it() -> None
             assert caught.value.serial == serial
 
 
+@in_idle_time
 async def test_a_stream_that_ends_early_or_stalls_is_no_zone(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:

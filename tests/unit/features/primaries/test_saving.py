@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from support.waiting import until
 
 from rrdns.features.primaries.saving import PrimarySaves, restored
 from rrdns.features.primaries.store import PrimariesFile
@@ -39,8 +40,8 @@ async def test_a_write_to_a_full_disk_is_retried(
     directory.mkdir()
     await saves.save()
     assert [line.partition(" ")[0] for line in caplog.messages] == ["event=save_failed"]
-    found = restored(file)
-    assert {name: zone.serial for name, zone in found.items()} == {SHOP: 7}
+    saved = restored(file)
+    assert {name: zone.serial for name, zone in saved.items()} == {SHOP: 7}
 
 
 async def test_an_unexpected_error_is_retried_too(
@@ -76,5 +77,9 @@ async def test_shutdown_waits_for_a_write_in_progress(
         saves.start(stack)
         saves.note(SHOP, is_new=True)
         assert await asyncio.to_thread(has_begun.wait, 60)
-        asyncio.get_running_loop().call_later(0.1, may_end.set)
+        closing = asyncio.create_task(stack.aclose())
+        await until(lambda: saves._writing._waiters, "the shutdown to wait for the write")
+        assert not closing.done()
+        may_end.set()
+        await closing
     assert restored(file).keys() == {SHOP}

@@ -11,6 +11,7 @@ import dns.opcode
 import dns.rcode
 import dns.rrset
 import pytest
+from support.stages.clocks import fast_forward, in_idle_time
 from support.stages.secondaries import FLEET, RING
 from support.waiting import until
 
@@ -22,6 +23,8 @@ from rrdns.features.secondaries.notifier import Notifier
 from rrdns.model.endpoints import Endpoint
 from rrdns.model.names import Name, from_text, to_text
 from rrdns.model.zones import RRset
+
+pytestmark = in_idle_time
 
 ZONES = [from_text(f"zone{number}.test") for number in range(120)]
 Answer = Callable[[dns.message.Message], dns.message.Message | None]
@@ -281,7 +284,7 @@ async def test_a_long_list_goes_out_as_it_is_fetched_and_news_at_once(
         notifier.notify_paced([*ZONES[1:], from_text("gone.test")])
         assert notifier.behind == len(ZONES)
         await until(lambda: len(secondary.notified) == 10, "the first ones")
-        await asyncio.sleep(0.05)
+        await fast_forward(0.05)
         assert len(secondary.notified) == 10
         notifier.notify(ZONES[0])
         await until(lambda: len(secondary.notified) == 11, "the news")
