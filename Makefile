@@ -42,7 +42,7 @@ SHARE = $(DESTDIR)$(LOCAL)/share
 NATIVE := $(wildcard $(foreach at,rrdns/*/_* rrdns/*/*/_* rrdns/*/native/* rrdns/*/*/native/*,$(at).pyx $(at).pxd $(at).pxi))
 
 .DEFAULT_GOAL := help
-.PHONY: help setup run test test-slow test-all test-newest test-lowest check bench bench-failover cuts fuzz fuzz-native fmt docs lock dist wheel install deb try-deb
+.PHONY: _libraries _editable help setup run test test-slow test-all test-newest test-lowest check bench bench-failover cuts fuzz fuzz-native fmt docs lock dist wheel install deb try-deb
 
 help: ## show this list
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "make %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -50,19 +50,32 @@ help: ## show this list
 setup: $(STAMP) ## install rrdns and its development tools into .venv
 
 $(RUNS): requirements/run.txt requirements/build.txt pyproject.toml setup.py $(NATIVE)
-	@echo "Setting up .venv, which takes about a minute:"
+	@echo "Setting up .venv, which takes up to a minute:"
 	@echo "- a Python environment"
 	@$(PYTHON) -m venv .venv
-	@echo "- the libraries that rrdns uses"
-	@$(BIN)/pip $(LOCKED) -r requirements/run.txt -r requirements/build.txt
-	@echo "- rrdns itself, with its C extensions if there is a C compiler"
-	@$(BIN)/pip install $(BUILT) --editable .
+	@$(BIN)/pip $(LOCKED) --no-compile -r requirements/build.txt
+	@$(MAKE) --no-print-directory --jobs=2 _libraries _editable WITH_TOOLS=$(WITH_TOOLS)
 	@$(BIN)/rrdns --version
 	@touch $@
 
+# Most modules of the tools are never imported, so pip need not compile them.
+INSTALL_TOOLS = $(BIN)/pip $(LOCKED) --no-compile -r requirements/everything.txt
+
+# Two steps of the set-up that run side by side.
+_libraries:
+	@echo "- the libraries that rrdns uses$(if $(WITH_TOOLS), and the development tools)"
+	@$(BIN)/pip $(LOCKED) -r requirements/run.txt
+	@$(if $(WITH_TOOLS),$(INSTALL_TOOLS))
+
+_editable:
+	@echo "- rrdns itself, with its C extensions if there is a C compiler"
+	@# Debug information takes a third of the compiler's time; RRDNS_NATIVE_FLAGS=-g adds it.
+	@RRDNS_NATIVE_FLAGS="-g0 $$RRDNS_NATIVE_FLAGS" $(BIN)/pip install $(BUILT) --editable .
+
+$(STAMP): WITH_TOOLS := 1
 $(STAMP): $(RUNS) requirements/everything.txt
-	@echo "Installing the development tools into .venv."
-	@$(BIN)/pip $(LOCKED) -r requirements/everything.txt
+	@echo "Updating the development tools in .venv."
+	@$(INSTALL_TOOLS)
 	@touch $@
 
 run: $(RUNS) ## start the demo: DNS on 127.0.0.1:5300, HTTP on 127.0.0.1:9353

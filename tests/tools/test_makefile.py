@@ -49,4 +49,5 @@ def test_help_lists_every_target(require_program: Callable[[str], str]) -> None:
     listed = re.findall(r"^make (\S+) +\S", make(require_program, "help"), re.MULTILINE)
     assert listed == targets
     phony = re.findall(r"^\.PHONY: (.*)$", text, re.MULTILINE)
-    assert set(" ".join(phony).split()) == set(targets)
+    steps = re.findall(r"^(_[a-z]+):", text, re.MULTILINE)
+    assert set(" ".join(phony).split()) == {*targets, *steps}
