@@ -6,6 +6,8 @@ import random
 import signal
 import sys
 from collections.abc import Callable, Iterator
+from functools import cache
+from pathlib import Path
 
 import pytest
 from hypothesis import HealthCheck, settings
@@ -15,6 +17,8 @@ from support.machines import missing_programs
 from support.machines.ports import free_port
 from support.machines.programs import require_program
 from support.stages.executors import MAKERS, Maker
+
+from tools import packages
 
 # Disable garbage collection while pytest collects the tests. Objects created then live until the
 # end, and scanning them, now and in every test that calls gc.collect(), is slow.
@@ -65,6 +69,30 @@ LONGEST = (
     "test_damping.py",
     "test_held_up.py",
 )
+
+
+def pytest_addoption(parser: pytest.Parser) -> None:
+    """Add the option with which `make test` divides the tests between its two runs."""
+    parser.addoption(
+        "--part",
+        choices=("pure", "others"),
+        help="collect only the unit tests of the pure modules, or only the other tests",
+    )
+
+
+@cache
+def _pure_tests() -> frozenset[Path]:
+    return frozenset(packages.ROOT / path for path in packages.pure_tests())
+
+
+def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
+    """Leave out the other part's files; an `--ignore` for each would cost seconds per worker."""
+    part = config.getoption("part")
+    if part and collection_path.suffix == ".py":
+        own_part = "pure" if collection_path in _pure_tests() else "others"
+        if own_part != part:
+            return True
+    return None
 
 
 def pytest_configure(config: pytest.Config) -> None:

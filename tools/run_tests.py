@@ -1,4 +1,4 @@
-"""Runs pytest for `make test` and, with `--slow`, for `make test-slow`; counts skipped tests.
+"""Runs pytest for `make test` and, with `--slow`, for `make test-slow`; adds up the results.
 
 `make test` runs the tests that are not marked `slow`; if COVERAGE is set, it also checks the
 coverage of the pure modules. With arguments, it runs pytest once on them, slow tests included.
@@ -16,7 +16,8 @@ from xml.etree import ElementTree
 from tools import packages
 
 INSTALL_COMMAND = "tools/install_test_programs"
-_QUICK = ("-m", "not slow")
+_QUICK = ("-m", "not slow", "--quiet")
+_COVERAGE = ("--cov=rrdns", "--cov-branch", "--cov-report=")
 # Keep the collection order, which starts the longest test files first.
 _PARALLEL = ("--dist=loadfile", "--no-loadscope-reorder", "--durations=10")
 
@@ -28,39 +29,52 @@ class Result(NamedTuple):
     skipped: int
 
 
-def run_pytest(*arguments: str) -> Result:
-    """Run pytest once."""
+def run_pytest(*runs: Sequence[str]) -> list[Result]:
+    """Run pytest with each list of arguments, all at once; show one output after the other."""
+    # The later runs write to a pipe, where pytest would not use colours.
+    colour = ["--color=yes"] if sys.stdout.isatty() and "NO_COLOR" not in os.environ else []
     with tempfile.TemporaryDirectory() as directory:
-        report = Path(directory, "junit.xml")
-        status = _run_module("pytest", f"--junitxml={report}", *arguments)
-        if not report.exists():
-            return Result(status, 0)
-        skips = ElementTree.parse(report).iter("skipped")  # noqa: S314 - pytest just wrote it
-        return Result(status, sum(skip.get("type") != "pytest.xfail" for skip in skips))
+        reports = [Path(directory, f"{number}.xml") for number in range(len(runs))]
+        processes = [
+            subprocess.Popen(
+                [sys.executable, "-m", "pytest", f"--junitxml={report}", *colour, *arguments],
+                stdout=None if report == reports[0] else subprocess.PIPE,
+            )
+            for report, arguments in zip(reports, runs, strict=True)
+        ]
+        return list(map(_follow, processes, reports))
 
 
-def run_quick(jobs: str) -> Result:
-    """Run the tests that are not slow."""
-    return run_pytest(*_PARALLEL, f"--numprocesses={jobs}", *_QUICK)
+def _follow(process: subprocess.Popen[bytes], report: Path) -> Result:
+    """Show the output of a run until it ends."""
+    with process:
+        while process.stdout and (output := os.read(process.stdout.fileno(), 4096)):
+            sys.stdout.buffer.write(output)
+            sys.stdout.flush()
+    if not report.exists():
+        return Result(process.returncode, 0)
+    skips = ElementTree.parse(report).iter("skipped")  # noqa: S314 - pytest just wrote it
+    return Result(process.returncode, sum(skip.get("type") != "pytest.xfail" for skip in skips))
 
 
-def run_quick_with_coverage(jobs: str) -> Result:
-    """Run the tests that are not slow, and require complete branch coverage of the pure modules."""
-    pure_tests = packages.pure_tests()
-    # Only the unit tests of the pure (I/O-free) modules count, and they never wait.
-    coverage = ("--cov=rrdns", "--cov-branch", "--cov-report=")
-    cores = len(os.sched_getaffinity(0))
-    pure = run_pytest(*_PARALLEL, f"--numprocesses={cores}", *_QUICK, *coverage, *pure_tests)
-    ignored = [f"--ignore={path}" for path in pure_tests]
-    others = run_pytest(*_PARALLEL, f"--numprocesses={jobs}", *_QUICK, *ignored)
-    status = pure.status or others.status or _check_coverage(pure)
+def run_quick(jobs: str, *, with_coverage: bool) -> Result:
+    """Run the tests that are not slow; optionally require full coverage of the pure modules."""
+    # The tests of the pure (I/O-free) modules are many and tiny. Collecting them in each worker and
+    # reporting from there would double their cost, so they get one process beside the workers.
+    pure, others = run_pytest(
+        ["--part=pure", *_QUICK, *(_COVERAGE if with_coverage else ())],
+        ["--part=others", *_QUICK, *_PARALLEL, f"--numprocesses={jobs}"],
+    )
+    if pure.status:
+        print("FAILED: the tests of the pure modules; see the first report above.")  # noqa: T201
+    status = pure.status or others.status or (_check_coverage(pure) if with_coverage else 0)
     return Result(status, pure.skipped + others.skipped)
 
 
 def run_slow(jobs: str, arguments: Sequence[str]) -> Result:
     """Run the slow tests: all of them in parallel, or those that the arguments select."""
     parallel = (*_PARALLEL, f"--numprocesses={jobs}")
-    return run_pytest("-m", "slow", *(arguments or parallel))
+    return run_pytest(["-m", "slow", *(arguments or parallel)])[0]
 
 
 def summary(skipped: int, *, is_root: bool) -> str:
@@ -77,25 +91,22 @@ def _check_coverage(pure: Result) -> int:
     # Skipped tests leave lines uncovered, such as those that call the compiled extensions.
     is_required = not pure.skipped or os.environ.get("CI") == "true"
     options = ("--show-missing", "--skip-covered", f"--fail-under={100 if is_required else 0}")
-    return _run_module("coverage", "report", *options, *packages.pure_files())
-
-
-def _run_module(*words: str) -> int:
-    return subprocess.call([sys.executable, "-m", *words])
+    report = [sys.executable, "-m", "coverage", "report"]
+    return subprocess.call([*report, *options, *packages.pure_files()])
 
 
 def main(arguments: Sequence[str]) -> int:
     """Run the tests, print the summary, and return the exit status."""
     jobs = os.environ.get("JOBS", "auto")
+    # Without cached bytecode, each run would compile the tests and the development tools again.
+    os.environ.pop("PYTHONDONTWRITEBYTECODE", None)
     match arguments:
         case ["--slow", *selection]:
             result = run_slow(jobs, selection)
-        case [] if os.environ.get("COVERAGE"):
-            result = run_quick_with_coverage(jobs)
         case []:
-            result = run_quick(jobs)
+            result = run_quick(jobs, with_coverage=bool(os.environ.get("COVERAGE")))
         case _:
-            result = run_pytest(*arguments)
+            [result] = run_pytest(arguments)
     print(summary(result.skipped, is_root=os.geteuid() == 0))  # noqa: T201
     return result.status
 

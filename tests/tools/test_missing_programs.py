@@ -78,6 +78,9 @@ def outcomes(directory: Path, ci: str) -> dict[str, set[str]]:
     (directory / "test_careless.py").write_text(CARELESS_TESTS)
     command = [sys.executable, "-m", "pytest", "-p", "conftest", "-o", "anyio_mode=auto"]
     environment = {**os.environ, "CI": ci, "PYTHONPATH": f"{ROOT}:{ROOT}/tests"}
+    # Formatting the tracebacks and loading unused plugins would take most of the time.
+    command += ["--tb=native", "--assert=plain", "-p", "anyio"]
+    environment["PYTEST_DISABLE_PLUGIN_AUTOLOAD"] = "1"
     subprocess.run([*command, "--junitxml=junit.xml"], cwd=directory, env=environment, check=False)
     by_test: dict[str, set[str]] = {}
     for case in ElementTree.parse(directory / "junit.xml").iter("testcase"):
@@ -118,10 +121,13 @@ def test_make_test_ends_with_the_number_of_skips_and_the_install_command(
     assert bool(done.returncode) == fails
 
 
-def test_the_skips_of_all_runs_are_added_up(monkeypatch: pytest.MonkeyPatch) -> None:
-    results = iter([run_tests.Result(1, 3), run_tests.Result(0, 4)])
-    monkeypatch.setattr(run_tests, "run_pytest", lambda *_: next(results))
-    assert run_tests.run_quick_with_coverage("2") == run_tests.Result(status=1, skipped=7)
+@pytest.mark.parametrize("statuses", [(1, 0), (0, 1)])
+def test_the_skips_of_all_runs_are_added_up(
+    monkeypatch: pytest.MonkeyPatch, statuses: tuple[int, int]
+) -> None:
+    results = [run_tests.Result(statuses[0], 3), run_tests.Result(statuses[1], 4)]
+    monkeypatch.setattr(run_tests, "run_pytest", lambda *_: results)
+    assert run_tests.run_quick("2", with_coverage=True) == run_tests.Result(status=1, skipped=7)
 
 
 def test_ci_uses_the_same_install_command() -> None:
