@@ -1,6 +1,7 @@
 """Response rate limiting on a real server: replies to forged queries, and who is exempt."""
 
 import math
+import socket
 import struct
 import time
 from collections.abc import Iterator
@@ -14,6 +15,8 @@ from support.servers.victim import ADDRESSES, Flood, Victim, burst, udp, victim
 from support.waiting import wait_until
 from support.wire.asking import Dig
 from support.wire.queries import make_query, opt
+
+from rrdns.executor.rate_limit import WINDOW_SECONDS
 
 PER_SECOND, BURST = 200, 1000
 MX1 = make_query("mx1.example.com.", "A")
@@ -35,6 +38,12 @@ def whole(replies: list[bytes]) -> int:
     return sum(not reply[2] & TC and reply[6:8] == b"\0\2" for reply in replies)
 
 
+def exhaust(asker: socket.socket) -> None:
+    """Run up the largest debt that an account can have, so that it stays limited for long."""
+    for _ in range(WINDOW_SECONDS * PER_SECOND // BURST + 1):
+        burst(asker, MX1, BURST)
+
+
 def test_a_prefix_gets_so_much_a_second_and_of_the_rest_every_second_truncated(
     server: Victim,
 ) -> None:
@@ -54,7 +63,7 @@ def test_a_prefix_gets_so_much_a_second_and_of_the_rest_every_second_truncated(
 
 def test_accounts_are_of_a_prefix_and_a_question(server: Victim) -> None:
     with udp(server.port, "127.0.22.1") as asker, udp(server.port, "127.0.22.99") as neighbour:
-        burst(asker, MX1, BURST)
+        exhaust(asker)
         # The rate limit applies to all of 127.0.22.0/24, and takes seconds to recover.
         assert not whole(burst(neighbour, MX1, 20))
         assert len(burst(asker, make_query("customer.test.", "MX"), 100)) == 100
@@ -63,15 +72,14 @@ def test_accounts_are_of_a_prefix_and_a_question(server: Victim) -> None:
 
 
 def test_a_client_sent_to_tcp_gets_its_answer_there(server: Victim) -> None:
-    dig, before = Dig("127.0.0.1", server.port), server.metric("rrdns_rate_limited_total")
-    with Flood(lambda _: MX1).running(server.port, 2000):
-        wait_until(
-            lambda: server.metric("rrdns_rate_limited_total") > before,
-            60,
-            "the flood to be limited",
-        )
+    dig = Dig("127.0.0.1", server.port)
+    with udp(server.port) as asker:
+        exhaust(asker)
         for _ in range(5):
-            reply = dig("mx1.example.com", "A", "+tries=10", "+time=1")
+            burst(asker, MX1, PER_SECOND)
+            # Every second reply is truncated, so dig's comes right after one that was dropped.
+            wait_until(lambda: not burst(asker, MX1, 1), 60, "a dropped reply", pause_seconds=0)
+            reply = dig("mx1.example.com", "A")
             assert set(reply.values) == ADDRESSES
             assert "Truncated, retrying in TCP mode" in reply.text
 
@@ -83,7 +91,7 @@ def test_a_client_with_a_valid_cookie_is_not_limited(server: Victim) -> None:
             asker, make_query("mx1.example.com.", "A", tail=opt(options=client_cookie)), 1
         )
         with_cookie = make_query("mx1.example.com.", "A", tail=opt(options=reply[-28:]))
-        burst(asker, MX1, BURST)
+        exhaust(asker)
         # Queries with a valid server cookie are exempt from rate limiting; a forged cookie is not.
         assert whole(burst(asker, with_cookie, 500)) == 500
         forged = make_query(

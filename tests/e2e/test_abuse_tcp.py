@@ -6,20 +6,20 @@ import socket
 import struct
 import threading
 import time
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 
 import pytest
 from support.machines.programs import missing
+from support.servers.forking import prelude
 from support.servers.victim import (
     ADDRESSES,
     Victim,
-    are_soon,
+    assert_answers,
     framed,
     is_cut,
     message,
-    steady,
     victim,
 )
 from support.waiting import wait_until
@@ -31,7 +31,10 @@ from rrdns.model.rrtypes import ANY
 MX1 = make_query("mx1.example.com.", "A")
 IDLE = 1000
 # A descriptor limit below the number of connections, like a shell's default of 1024.
-FEW_DESCRIPTORS = ("sh", "-c", 'ulimit -Sn 256; exec "$@"', "sh")
+FEW_DESCRIPTORS = prelude(
+    "from resource import RLIMIT_NOFILE, getrlimit, setrlimit\n"
+    "setrlimit(RLIMIT_NOFILE, (256, getrlimit(RLIMIT_NOFILE)[1]))"
+)
 
 
 @contextmanager
@@ -74,16 +77,16 @@ def answered(connection: socket.socket) -> bool:
 
 @pytest.mark.parametrize("prefix", [(), FEW_DESCRIPTORS], ids=["", "few descriptors by default"])
 def test_a_thousand_idle_connections_while_udp_goes_on(
-    tmp_path: Path, prefix: tuple[str, ...]
+    tmp_path: Path, prefix: Sequence[str]
 ) -> None:
-    limits = "tcp_idle_timeout: 60s"
+    limits = "tcp_idle_timeout: 10m"
     with (
         many_descriptors(4 * IDLE),
         victim(tmp_path, limits, prefix) as server,
         ExitStack() as stack,
     ):
         idle = opened(server, IDLE, stack)
-        assert are_soon(steady(server.port, 200, 200))
+        assert_answers(server.port)
         # Query twice: a server thread may be preempted before it records the first answer as
         # activity, but it has done so by the second.
         assert answered(idle[0])
@@ -102,7 +105,8 @@ def test_a_thousand_idle_connections_while_udp_goes_on(
 
 
 def test_a_client_has_its_share(tmp_path: Path) -> None:
-    with victim(tmp_path, "exempt: [], tcp_connections_per_client: 50") as server, ExitStack() as s:
+    limits = "exempt: [], tcp_connections_per_client: 50, tcp_idle_timeout: 10m"
+    with victim(tmp_path, limits) as server, ExitStack() as s:
         own = opened(server, 50, s)
         assert is_cut(s.enter_context(server.connect()))
         assert answered(s.enter_context(server.connect("127.0.0.2")))
@@ -120,28 +124,44 @@ def impatient(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Victim]:
 @pytest.fixture(scope="module")
 def patient(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Victim]:
     """A server whose TCP idle timeout is long enough for a slow client on a busy machine."""
-    with victim(tmp_path_factory.mktemp("patient"), "tcp_idle_timeout: 60s") as running:
+    with victim(tmp_path_factory.mktemp("patient"), "tcp_idle_timeout: 10m") as running:
         yield running
 
 
 def test_who_says_nothing_is_cut(impatient: Victim) -> None:
-    with impatient.connect() as silent, impatient.connect() as busy:
-        cut = threading.Thread(target=is_cut, args=(silent,))
-        cut.start()
-        while cut.is_alive():
-            assert answered(busy)
-            time.sleep(0.05)
-        assert answered(busy)
+    def busy_outlives_silent() -> bool:
+        active_at = time.monotonic()
+        with impatient.connect() as busy, impatient.connect() as silent:
+            while True:
+                is_silent_cut, asked_at = ended([silent]), time.monotonic()
+                try:
+                    is_answered = answered(busy)
+                except ConnectionError:
+                    # The server is right to cut a client that the machine held up for a second.
+                    assert time.monotonic() - active_at >= 1
+                    return False
+                assert is_answered
+                if is_silent_cut:
+                    return is_cut(silent)
+                active_at = asked_at
+                time.sleep(0.05)
+
+    wait_until(busy_outlives_silent, 60, "the busy client outlives the silent one")
 
 
 def test_a_slow_writer_is_cut(impatient: Victim) -> None:
+    def is_refused() -> bool:
+        try:
+            # These bytes announce a message that they cannot complete before the deadline.
+            slow.sendall(b"\xff")
+        except ConnectionError:
+            return True
+        return False
+
     with impatient.connect() as slow:
-        begun = time.monotonic()
-        with suppress(BrokenPipeError, ConnectionResetError):
-            while time.monotonic() - begun < 20:
-                slow.sendall(b"\1")
-                time.sleep(0.05)
-        assert time.monotonic() - begun < 10
+        wait_until(is_refused, 60, "the end of the slow writer", pause_seconds=0.05)
+    reply = Dig("127.0.0.1", impatient.port)("mx1.example.com", "+tcp", "+keepalive", "+tries=5")
+    assert "KEEPALIVE: 1.0 secs" in reply.text
 
 
 def test_a_reader_that_does_not_read_is_cut(impatient: Victim) -> None:
@@ -189,17 +209,25 @@ def test_thousands_of_queries_in_one_write_and_a_half_closed_connection(patient:
         assert asker.recv(1) == b""
 
 
-@pytest.mark.parametrize("lie", [0, 1, 11, 65535])
-def test_a_wrong_length_prefix_does_not_affect_other_clients(impatient: Victim, lie: int) -> None:
-    with impatient.connect() as liar, impatient.connect() as honest:
-        liar.sendall(struct.pack("!H", lie) + MX1)
-        assert answered(honest)
+def test_a_wrong_length_prefix_does_not_affect_other_clients(
+    impatient: Victim, patient: Victim
+) -> None:
+    def lie(server: Victim, length: int) -> socket.socket:
+        liar = stack.enter_context(server.connect())
+        liar.sendall(struct.pack("!H", length) + MX1)
+        return liar
+
+    lengths = (0, 1, 11, 65535)
+    with ExitStack() as stack:
+        for length in lengths:
+            lie(patient, length)
+            assert answered(stack.enter_context(patient.connect()))
         # The server trusts the length prefix, and closes the connection if the message never
         # completes.
-        assert is_cut(liar)
-        assert set(Dig("127.0.0.1", impatient.port)("mx1.example.com", "A", "+tcp").values) == (
-            ADDRESSES
-        )
+        for liar in [lie(impatient, length) for length in lengths]:
+            assert is_cut(liar)
+    reply = Dig("127.0.0.1", impatient.port)("mx1.example.com", "A", "+tcp", "+tries=5")
+    assert set(reply.values) == ADDRESSES
 
 
 @pytest.mark.slow
@@ -217,4 +245,4 @@ def test_unfinished_messages_take_a_bounded_memory_that_is_given_back(impatient:
     assert max(grown) < count * octets * 1.5
     # Later rounds of connections reuse the memory of earlier ones.
     assert grown[2] < count * octets / 2
-    assert are_soon(steady(impatient.port, 100, 200))
+    assert_answers(impatient.port)

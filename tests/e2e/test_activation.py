@@ -3,7 +3,6 @@
 import os
 import signal
 import socket
-import sys
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
@@ -14,6 +13,7 @@ import pytest
 from support.machines.ports import free_port
 from support.machines.processes import Background, background
 from support.machines.programs import missing
+from support.servers.forking import prelude
 from support.servers.serving import RRDNS, configuration, nodes_at
 from support.stages.executors import require_executor
 from support.waiting import wait_until
@@ -22,7 +22,15 @@ from support.wire.dnsperf import dnsperf
 
 from bench.loads.dnsperf import parse
 
-STAND_IN = Path(__file__).parent.parent / "support" / "servers" / "held_sockets.py"
+# Numbers the sockets as sd_listen_fds(3) expects. They are first moved out of the way of dup2.
+ACTIVATION = """\
+import fcntl
+passed = {}
+above = [fcntl.fcntl(each, fcntl.F_DUPFD, 3 + len(passed)) for each in passed]
+for number, descriptor in enumerate(above, start=3):
+    os.dup2(descriptor, number)
+os.environ.update(LISTEN_PID=str(os.getpid()), LISTEN_FDS=str(len(passed)))
+"""
 # The receive buffer size that systemd/rrdns.socket sets, and Linux's number for SO_RCVBUFFORCE,
 # which Python's socket module lacks.
 RECEIVE_BUFFER_BYTES = 64 * 1024 * 1024
@@ -59,8 +67,7 @@ def passing(tmp_path: Path) -> Iterator[Passing]:
     started: list[Background] = []
 
     def start(descriptors: Sequence[int], path: Path) -> Background:
-        words = [sys.executable, str(STAND_IN), *map(str, descriptors), "--"]
-        words += [*RRDNS, "-c", str(path), "serve"]
+        words = [*prelude(ACTIVATION.format(list(descriptors))), *RRDNS, "-c", str(path), "serve"]
         log = tmp_path / f"server{len(started)}.log"
         started.append(Background(words, log, pass_fds=descriptors))
         return started[-1]
@@ -106,7 +113,7 @@ def test_a_restart_under_2000_queries_a_second_loses_none(
         assert dig.addresses("mx1.example.com") == {"127.0.28.1"}
         # Retry with a longer load, because on a busy machine the restarts may outlast it.
         for seconds in (8, 30, 90):
-            command = dnsperf(port, queries, seconds=seconds, rate=2000, timeout_seconds=10)
+            command = dnsperf(port, queries, seconds=seconds, rate=2000, timeout_seconds=60)
             with background(command, tmp_path / "load.log") as load:
                 load.wait_for_output("Sending queries")
                 for _ in range(2):
@@ -121,14 +128,14 @@ def test_a_restart_under_2000_queries_a_second_loses_none(
                     )
                     assert set(addresses) == {"127.0.28.1"}
                 has_outlived = load.process.poll() is None
-                assert load.wait(seconds + 40) == 0
-            if has_outlived:
+                assert load.wait(seconds + 120) == 0
+            answered = parse(load.output)
+            assert (answered.lost, answered.good) == (0, answered.sent), load.output
+            if has_outlived and answered.sent > 8_000:
                 break
         server.stop()
     assert has_outlived
-    answered = parse(load.output)
     assert answered.sent > 8_000
-    assert (answered.lost, answered.good) == (0, answered.sent), load.output
 
 
 @EXECUTORS

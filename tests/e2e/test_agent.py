@@ -22,6 +22,8 @@ from support.machines.ports import free_port
 from support.machines.processes import background
 from support.machines.programs import require_namespaces, require_program
 from support.machines.systemd import systemd_machine
+from support.servers import forking
+from support.servers.serving import run
 from support.waiting import wait_until
 
 AGENT = Path(__file__).parents[2] / "agent/rrdns-agent"
@@ -155,8 +157,7 @@ def send(port, count=1):
 
 
 def once(config, *options, prefix=()):
-    command = [*prefix, sys.executable, "-I", AGENT, "--once", f"--config={config}", *options]
-    result = subprocess.run(command, capture_output=True, text=True, timeout=60)
+    result = run([*prefix, *forking.AGENT, "--once", f"--config={config}", *options])
     return result.returncode, (result.stdout + result.stderr).strip()
 
 

@@ -2,7 +2,6 @@
 
 import csv
 import json
-import os
 import signal
 import subprocess
 import sys
@@ -18,6 +17,7 @@ from support.servers.audited_internet import (
     AuditedInternet,
     audited_internet,
 )
+from support.servers.serving import run
 from support.waiting import wait_until
 
 RATE = 1000
@@ -54,14 +54,7 @@ def _command(internet: AuditedInternet, directory: Path, *words: str) -> list[st
 def _audit(
     internet: AuditedInternet, directory: Path, *words: str
 ) -> subprocess.CompletedProcess[str]:
-    return subprocess.run(
-        _command(internet, directory, *words),
-        capture_output=True,
-        text=True,
-        check=False,
-        env={**os.environ, **internet.environment},
-        timeout=300,
-    )
+    return run(_command(internet, directory, *words), internet.environment)
 
 
 @pytest.mark.slow

@@ -1,10 +1,12 @@
 """The server's child processes neither outlive a failed start nor print tracebacks of their own."""
 
+import os
 import subprocess
 import sys
 from pathlib import Path
 
 import pytest
+from support.servers.forking import forked
 
 # Runs the server with a health-check process that is delayed until the server has exited, as on a
 # busy machine. That process would then fail.
@@ -46,7 +48,12 @@ WorkerProcess().call(exec, kill_and_wait)
 def run(script: str, *arguments: str) -> subprocess.CompletedProcess[str]:
     """Run a script, and read its output until its children have ended too."""
     command = [sys.executable, "-c", script, *arguments]
-    return subprocess.run(command, capture_output=True, text=True, timeout=100, check=False)
+    reader, writer = os.pipe()
+    with os.fdopen(reader) as errors:
+        with os.fdopen(writer, "w") as pipe:
+            process = forked(command, pipe, pipe)
+        printed = errors.read()
+    return subprocess.CompletedProcess(command, process.wait(100), None, printed)
 
 
 @pytest.mark.parametrize("text", [None, "nodes: ["], ids=["missing", "broken"])

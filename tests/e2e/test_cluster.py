@@ -97,9 +97,12 @@ def test_an_override_holds_everywhere_until_it_ends_or_is_lifted(lab: Cluster) -
     assert 3000 < held["until"] - held["since"] <= 3600
     _order(lab, "ns3", "auto")
     lab.wait_until_all()
-    _order(lab, "ns1", "down", **{"for": "2s"})
+    # A slow poll could miss a short override, so it replaces one that only it can end.
+    _order(lab, "ns1", "down")
     lab.wait_until_all(server2=False)
+    (brief,) = _order(lab, "ns1", "down", **{"for": "1s"})["changed"]
     lab.wait_until_all()
+    assert time.time() >= brief["override"]["until"] - 0.1
 
 
 @pytest.mark.slow
@@ -145,13 +148,15 @@ def test_no_answer_waits_for_etcd(lab: Cluster) -> None:
     with watching(lab.machines["ns1"], MEMBERS["ns1"], HOST, 0.005) as seen:
         try:
             hold(signal.SIGSTOP, 3.0)
+            # The watcher waits for each answer, so answers that wait for etcd never get this far.
+            wait_until(lambda: seen.asked > 1000, 60, "answers while etcd is stopped")
             # Simulate a slow etcd by letting it run for only a tenth of the time.
             for _ in range(5):
                 hold(signal.SIGCONT, 0.03)
                 hold(signal.SIGSTOP, 0.3)
         finally:
             hold(signal.SIGCONT, 0.0)
-    assert _lost(seen) < 0.01
+    assert seen.unanswered == 0
     assert _outs(seen) == 0
     _tell(lab, "etcd is stopped and slow", {"ns1": seen})
     lab.wait_until_well()
@@ -233,17 +238,12 @@ def test_no_cut_takes_a_node_out_that_a_majority_reaches(lab: Cluster) -> None:
             lab.wait_until_well()
             _tell(lab, f"{number}: {cut}", seen)
     assert {name: _outs(one) for name, one in seen.items()} == dict.fromkeys(MEMBERS, 0)
-    assert max(map(_lost, seen.values())) < 0.01
+    assert not any(one.unanswered for one in seen.values())
 
 
 def _outs(seen: AnswersSeen) -> int:
     """Count how often a node was removed from the DNS answers."""
     return sum(not there for changes in seen.changes.values() for _, there in changes)
-
-
-def _lost(seen: AnswersSeen) -> float:
-    """Return the share of queries without an answer within a second: a busy machine loses some."""
-    return seen.unanswered / seen.asked
 
 
 def _tell(lab: Cluster, what: str, seen: Mapping[str, AnswersSeen]) -> None:

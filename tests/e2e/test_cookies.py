@@ -35,39 +35,39 @@ class Servers:
 
     ports: dict[str, int]
 
-    def ask(self, server: str, family: str, *words: str) -> Reply:
-        """Query mx1's address once, without retrying on BADCOOKIE or checking the reply."""
+    def ask(self, server: str, family: str, *words: str, check: bool = True) -> Reply:
+        """Query mx1's address once, without retrying on BADCOOKIE."""
         dig = Dig(ADDRESSES[family], self.ports[server])
-        return dig(*QUESTION, "+nobadcookie", *words, check=False)
+        return dig(*QUESTION, "+nobadcookie", *words, check=check)
 
     def cookie(self, server: str, family: str, *words: str) -> str:
         """Return the whole cookie of a server's reply."""
         reply = self.ask(server, family, *(words or ("+cookie",)))
-        found = re.search(r"; COOKIE: ([0-9a-f]{48})(?: \(good\))?\n", reply.text)
-        assert found is not None, reply.text
-        return found[1]
+        match = re.search(r"; COOKIE: ([0-9a-f]{48})(?: \(good\))?\n", reply.text)
+        assert match is not None, reply.text
+        return match[1]
 
 
 @pytest.fixture(scope="module")
 def servers(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Servers]:
     """Running rrdns, BIND and Knot servers that share one cookie secret."""
     directory = tmp_path_factory.mktemp("cookies")
-    found = Servers({name: free_port() for name in ("rrdns", "bind", "knot")})
+    started = Servers({name: free_port() for name in ("rrdns", "bind", "knot")})
     (directory / "zone").write_text(ZONE)
     with ExitStack() as stack:
-        stack.enter_context(serving(_rrdns(directory, found.ports["rrdns"])))
+        stack.enter_context(serving(_rrdns(directory, started.ports["rrdns"])))
         for name, command in (
-            ("bind", _bind(directory, found.ports["bind"])),
-            ("knot", _knot(directory, found.ports["knot"])),
+            ("bind", _bind(directory, started.ports["bind"])),
+            ("knot", _knot(directory, started.ports["knot"])),
         ):
             running = stack.enter_context(background(command, directory / f"{name}.log"))
             for family in ADDRESSES:
                 wait_until(
-                    lambda name=name, family=family: found.ask(name, family).values,  # type: ignore[misc]
+                    lambda name=name, family=family: started.ask(name, family, check=False).values,
                     20,
                     f"{name} over {family}: {running.output}",
                 )
-        yield found
+        yield started
 
 
 def _rrdns(directory: Path, port: int) -> Path:
@@ -78,8 +78,8 @@ def _rrdns(directory: Path, port: int) -> Path:
         nodes={"server1": "192.0.2.11"},
         directory=directory,
     )
-    told = "server:\n  identity: ns1 at home\n  version: none of yours\n  cookie_secrets: secrets\n"
-    path.write_text(text.replace("server:\n", told, 1))
+    keys = "server:\n  identity: ns1 at home\n  version: none of yours\n  cookie_secrets: secrets\n"
+    path.write_text(text.replace("server:\n", keys, 1))
     return path
 
 
@@ -167,8 +167,8 @@ def test_dig_finds_our_cookie_good(servers: Servers, transport: str) -> None:
     before = int(time.time())
     reply = servers.ask("rrdns", "ipv4", "+cookie", transport)
     assert "(good)" in reply.text
-    made = int(servers.cookie("rrdns", "ipv4", f"+cookie={FOREIGN}", transport)[24:32], 16)
-    assert before - 60 <= made <= time.time()
+    issued_at = int(servers.cookie("rrdns", "ipv4", f"+cookie={FOREIGN}", transport)[24:32], 16)
+    assert before - 60 <= issued_at <= time.time()
 
 
 def test_a_query_without_a_question_fetches_a_cookie(servers: Servers) -> None:
@@ -195,7 +195,7 @@ def test_dig_shows_nsid_and_the_extended_error(servers: Servers) -> None:
 
 
 @pytest.mark.parametrize(
-    ("name", "told"),
+    ("name", "text"),
     [
         ("id.server", '"ns1 at home"'),
         ("hostname.bind", '"ns1 at home"'),
@@ -204,9 +204,9 @@ def test_dig_shows_nsid_and_the_extended_error(servers: Servers) -> None:
         ("status.rrdns", '"server1/primary 192.0.2.11 up"'),
     ],
 )
-def test_dig_reads_class_ch_answers(servers: Servers, name: str, told: str) -> None:
+def test_dig_reads_class_ch_answers(servers: Servers, name: str, text: str) -> None:
     reply = Dig("127.0.0.1", servers.ports["rrdns"])(name, "CH", "TXT", "+norec")
-    assert (reply.status, reply.values) == ("NOERROR", [told])
+    assert (reply.status, reply.values) == ("NOERROR", [text])
     assert "WARNING" not in reply.text
     assert Dig("127.0.0.1", servers.ports["rrdns"])("authors.bind", "CH", "TXT").status == "REFUSED"
 

@@ -17,7 +17,8 @@ server:
   http: "127.0.0.1:{http}"
   control: {tmp_path}/control.sock
   state_directory: null
-health: {{port: {smtp}, check: ehlo}}
+# The default interval makes a hold last a minute.
+health: {{port: {smtp}, check: ehlo, fast_interval: 50ms}}
 nodes: { ({name: {"primary": address} for name, address in NODES.items()}) }
 zones: {{example.com: {{nameservers: {{ns1: 198.51.100.53}}, hosts: {{mx1: {{role: primary}}}}}}}}
 """)
@@ -40,7 +41,8 @@ zones: {{example.com: {{nameservers: {{ns1: 198.51.100.53}}, hosts: {{mx1: {{rol
 
     with nodes_at(places, tmp_path) as nodes, serving(path):
         restart()
-        wait_until(is_returned, 10, "the first return is not delayed")
+        assert not control.status()["nodes"][0]["flapping"], "the first return is delayed"
+        wait_until(is_returned, 60, "the first return")
         restart()
         path.write_text(path.read_text().replace("role: primary", "role: primary, ttl: 30"))
         run("reload")

@@ -10,6 +10,8 @@ import pytest
 from support.machines.netns import Namespace, namespace
 from support.machines.processes import Background
 from support.machines.programs import missing, require_program
+from support.servers.control import Control
+from support.servers.failover import assert_quick_failover
 from support.waiting import wait_until
 from support.wire.asking import Dig
 
@@ -68,6 +70,8 @@ def test_stopping_a_demo_node_changes_the_answers(demo: Demo) -> None:
     )
     demo.inside.run("kill", "-USR2", node)
     wait_until(lambda: dig.addresses("mx1.example.com") == PRIMARIES, 60, "the node comes back")
+    path = Path(re.search(r"-c (\S+)", demo.program.output)[1])
+    assert_quick_failover(Control(path.with_name("control.sock")))
 
 
 @pytest.mark.parametrize(("option", "reason"), [("-ALRM", "refuses_mail"), ("-URG", "unfiltered")])
@@ -121,7 +125,7 @@ def _stable(lines: list[str]) -> list[str]:
 def _wait_for_lines(demo: Demo, command: str, shown: list[str]) -> None:
     wait_until(
         lambda: _stable(demo.inside.run("sh", "-c", command).splitlines()) == _stable(shown),
-        10,
+        60,
         f"`{command}` prints {shown}",
     )
 
@@ -144,7 +148,7 @@ def test_ctrl_c_ends_the_demo_and_all_of_it(demo: Demo) -> None:
     demo.program.wait()
     wait_until(
         lambda: not any(Path(f"/proc/{pid}").exists() for pid in demo.nodes.values()),
-        5,
+        60,
         "the nodes end with the demo",
     )
     assert "Traceback" not in demo.program.output

@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 import pytest
+from support.servers.control import Control
 from support.servers.serving import RRDNS, rrdns
 from support.waiting import wait_until
 
@@ -36,6 +37,15 @@ class Demo(NamedTuple):
         """Return the state of each address, as `rrdns status --json` has it."""
         done = rrdns("status", "--json", "-c", self.configuration)
         return {node["address"]: node["state"] for node in json.loads(done.stdout)["nodes"]}
+
+    def wait_until_down(self, *addresses: str) -> None:
+        """Wait until just these addresses are down, without running a command for each poll."""
+        control = Control(Path(self.configuration).with_name("control.sock"))
+
+        def not_up() -> set[str]:
+            return {node["address"] for node in control.status()["nodes"] if node["state"] != "up"}
+
+        wait_until(lambda: not_up() == set(addresses), 60, f"only {addresses} are down")
 
 
 @contextmanager
@@ -93,15 +103,15 @@ def test_its_configuration_is_sound_its_commands_work_and_nothing_of_it_stays(
     assert (done.returncode, done.stderr) == (0, "")
     assert set(demo.states().values()) == {"up"}
     _run_printed(demo, "server2", "stop")
-    down = wait_until(
-        lambda: (states := demo.states())["127.0.1.2"] == states["127.0.2.2"] == "down",
-        10,
-        "server2 is down",
-    )
-    assert down
-    assert demo.states()["127.0.1.1"] == "up"
+    demo.wait_until_down("127.0.1.2", "127.0.2.2")
+    states = demo.states()
+    assert [states[each] for each in ("127.0.1.1", "127.0.1.2", "127.0.2.2")] == [
+        "up",
+        "down",
+        "down",
+    ]
     _run_printed(demo, "server2", "start")
-    wait_until(lambda: set(demo.states().values()) == {"up"}, 60, "server2 is back")
+    demo.wait_until_down()
     _ends_with_all(demo, signal.SIGINT)
 
 

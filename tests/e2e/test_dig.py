@@ -55,7 +55,7 @@ def test_every_transport_and_family_gives_the_hosts_addresses(
 
 @pytest.mark.parametrize("transport", ["+notcp", "+tcp"])
 def test_each_address_leads_equally_often(dig: Dig, transport: str) -> None:
-    leads = Counter(dig("mx2.example.com", "A", transport).values[0] for _ in range(30))
+    leads = Counter(reply.values[0] for reply in dig.repeat(30, "mx2.example.com", "A", transport))
     # Each server loop has its own round-robin position, so allow a deviation of one per loop.
     loops = os.cpu_count() or 1
     assert all(10 - loops <= leads[address] <= 10 + loops for address in ADDRESSES), leads

@@ -94,8 +94,7 @@ def lab(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Lab]:
     directory = tmp_path_factory.mktemp("doctor")
     with ExitStack() as stack:
         inside = stack.enter_context(namespace())
-        for address in (ROOT[0], HOSTER[0], RESOLVER, NS1, NS2, UNUSED, NODE):
-            inside.run("ip", "address", "add", f"{address}/32", "dev", "lo")
+        inside.add_addresses([ROOT[0], HOSTER[0], RESOLVER, NS1, NS2, UNUSED, NODE])
         lab = Lab(inside, directory)
         stack.enter_context(nsd(inside, directory / "root", ROOT[:1], {".": ROOT_ZONE}))
         stack.enter_context(nodes_at({"filter1": [f"{NODE}:25"]}, directory, inside.command()))

@@ -18,6 +18,7 @@ from support.servers.sources import listed
 from support.waiting import wait_until
 from support.wire.asking import Dig
 
+from rrdns.model.rrtypes import REFUSED
 from tools.fences import ROOT, Fence, fences
 
 KILLS = 5
@@ -105,7 +106,8 @@ def test_an_acknowledged_domain_is_answered(path: Path, panel: Control, port: in
             assert panel.request("PUT", f"/api/v1/domains/{name}")[0] == 200
             assert len(dig.addresses(name, "MX")) == 2
             assert panel.request("DELETE", f"/api/v1/domains/{name}")[0] == 200
-            assert dig(name, "MX").status == "REFUSED"
+            assert dig.message(name, "MX").rcode() == REFUSED
+        assert dig(name, "MX").status == "REFUSED"
         # Untidy and invalid names, as people type them.
         names = ["Bücher.test", " shop.test. ", "no domain", "customer@shop.test", "example.com"]
         status, done = panel.request("PUT", "/api/v1/domains", {"names": names})

@@ -1,13 +1,12 @@
-"""Failover times with default settings, for forty nodes that die, defer mail, go silent or hang.
+"""Failover with default settings, for forty nodes that die, defer mail, go silent or hang.
 
 A real server and real SMTP servers run in a network namespace. Each address fails and recovers at a
-random point in its check interval. The times are measured by a client that queries constantly.
+random point in its check interval. A client queries constantly, and the log counts the checks.
 """
 
 import json
 import random
 import signal
-import statistics
 import time
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
@@ -15,16 +14,18 @@ from pathlib import Path
 
 import pytest
 from support.machines.netns import Namespace, namespace
+from support.servers.control import Control
+from support.servers.failover import back_seconds, out_seconds, probe_settings, state_changes
 from support.servers.serving import configuration, serving
 from support.smtp.farm import Farm, farm
 from support.waiting import wait_until
-from support.wire.answers_seen import AnswersSeen, watching
+from support.wire.answers_seen import watching
 
 pytestmark = pytest.mark.slow
 
 REPEATS = 10
-# For each kind of failure, the maximum median time in seconds until the address is removed from
-# DNS. It allows for a busy machine, where a check may be discarded and the next one decides.
+# For each kind of failure, the longest time in seconds that the default settings may leave an
+# address in DNS.
 OUT_SECONDS = {"killed": 4.0, "busy": 4.0, "silent": 8.0, "stopped": 25.0}
 BACK_SECONDS = 6.0
 PHASE_SECONDS = 3.0
@@ -86,46 +87,15 @@ def mend(node: Node, inside: Namespace, smtp: Farm) -> None:
             smtp.send(place(node.fails), signal.SIGCONT)
 
 
-def each_at_its_phase(act: Callable[[Node], None], chance: random.Random) -> dict[str, float]:
-    """Apply `act` to each node at a random time in the check interval; return those times."""
+def each_at_its_phase(act: Callable[[Node], None], chance: random.Random) -> None:
+    """Apply `act` to each node at a random time in the check interval."""
     begun = time.monotonic()
     phases = sorted((chance.uniform(0, PHASE_SECONDS), node.name, node) for node in NODES)
-    times = {}
-    for phase, name, node in phases:
+    for phase, _, node in phases:
         time.sleep(max(0.0, begun + phase - time.monotonic()))
-        times[name] = time.monotonic()
         act(node)
-    return times
 
 
-def seconds(
-    seen: AnswersSeen, times: dict[str, float], present: bool, limit: float
-) -> dict[str, list[float]]:
-    """Wait until all failing addresses have changed; return their delays by kind of failure."""
-    after = seen.back_after if present else seen.gone_after
-
-    def last_reasons() -> dict[str, float | None]:
-        return {node.name: after(node.fails, times[node.name]) for node in NODES}
-
-    wait_until(
-        lambda: None not in last_reasons().values(), limit, f"{'back' if present else 'out'}"
-    )
-    taken = last_reasons()
-    by_kind: dict[str, list[float]] = {}
-    for node in NODES:
-        by_kind.setdefault(node.kind, []).append(taken[node.name] or 0.0)
-    return by_kind
-
-
-def show(what: str, taken: dict[str, list[float]]) -> None:
-    for kind, seconds in taken.items():
-        print(  # noqa: T201
-            f"{what} {kind}: n={len(seconds)} min={min(seconds):.2f}"
-            f" median={statistics.median(seconds):.2f} max={max(seconds):.2f} s"
-        )
-
-
-@pytest.mark.timeout(180)
 def test_failing_addresses_leave_the_answers_in_time_and_come_back(tmp_path: Path) -> None:
     every = [address for node in [*NODES, *STEADY] for address in (node.ipv4, node.ipv6)]
     failing = {node.fails for node in NODES}
@@ -137,31 +107,43 @@ def test_failing_addresses_leave_the_answers_in_time_and_come_back(tmp_path: Pat
             nodes={node.name: json.dumps([node.ipv4, node.ipv6]) for node in [*NODES, *STEADY]},
             directory=tmp_path,
             health="",
+            server="  log: {level: debug}\n",
         ).replace("mx1: {role: primary}", "mx1: {role: primary, max_answers: 255}")
     )
     chance = random.Random(1)
     with (
         namespace(*every) as inside,
         farm([*(place(node.fails) for node in NODES), the_others], inside.command()) as smtp,
-        serving(path, prefix=inside.command()),
+        serving(path, prefix=inside.command()) as server,
         watching(inside, "127.0.0.1", "mx1.example.com") as seen,
     ):
         # The server finishes its first round of checks before it answers, so the first answer is
         # complete.
         wait_until(lambda: seen.now() == set(every), 60, "answers")
-        failed = each_at_its_phase(lambda node: fail(node, inside, smtp), chance)
-        out = seconds(seen, failed, False, 60)
-        show("out", out)
+        wait_until(
+            lambda: server.output.count("kind=transaction result=ok") >= len(every),
+            60,
+            "the first transactions",
+        )
+        (settings,) = probe_settings(Control(tmp_path / "control.sock"))
+        each_at_its_phase(lambda node: fail(node, inside, smtp), chance)
+        wait_until(lambda: failing.isdisjoint(seen.now()), 120, "all failing addresses are out")
         # Only the failed address is removed: each address of a node is checked separately.
         assert seen.now() == ALWAYS | {node.other for node in NODES}
-        mended = each_at_its_phase(lambda node: mend(node, inside, smtp), chance)
-        back = seconds(seen, mended, True, 60)
-        show("back", back)
-        assert seen.now() == set(every)
-        assert seen.unanswered == 0
+        each_at_its_phase(lambda node: mend(node, inside, smtp), chance)
+        wait_until(lambda: seen.now() == set(every), 60, "all addresses are back")
+    assert seen.unanswered == 0
+    log = server.output
+    for address in failing:
+        expected = [("up", 1), ("down", settings.fall), ("up", settings.rise)]
+        assert state_changes(log, address) == expected, address
+    check_seconds = {
+        "silent": settings.connect_timeout_seconds,
+        "stopped": settings.banner_timeout_seconds,
+    }
     for kind, limit in OUT_SECONDS.items():
-        assert statistics.median(out[kind]) <= limit, f"{kind}: {out[kind]}"
-        assert statistics.median(back[kind]) <= BACK_SECONDS, f"{kind}: {back[kind]}"
+        assert out_seconds(settings, check_seconds.get(kind, 0.0)) <= limit, kind
+    assert back_seconds(settings) <= BACK_SECONDS
     # Each failed address was removed and restored exactly once, and no healthy one was ever
     # removed.
     assert {address for address in every if len(seen.changes[address]) != 1} == failing

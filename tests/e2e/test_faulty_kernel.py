@@ -2,12 +2,13 @@
 
 import subprocess
 from collections import Counter
+from collections.abc import Iterator
 from contextlib import suppress
 from pathlib import Path
 
 import pytest
 from support.machines.programs import require_compiler
-from support.servers.victim import DEADLINE_SECONDS, udp, victim
+from support.servers.victim import DEADLINE_SECONDS, Victim, udp, victim
 from support.stages.executors import require_native
 from support.waiting import wait_until
 from support.wire.queries import make_query
@@ -78,19 +79,23 @@ def shim(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """The library that makes system calls fail."""
     directory = tmp_path_factory.mktemp("shim")
     (directory / "shim.c").write_text(SHIM)
-    made = directory / "shim.so"
+    library = directory / "shim.so"
     source = str(directory / "shim.c")
-    command = [require_compiler(), "-shared", "-fPIC", "-o", str(made), source, "-ldl"]
+    command = [require_compiler(), "-shared", "-fPIC", "-o", str(library), source, "-ldl"]
     subprocess.run(command, check=True)
-    return made
+    return library
 
 
-def test_every_reply_is_sent_or_counted_as_not_sent(
-    tmp_path: Path, shim: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
+@pytest.fixture(scope="module")
+def server(shim: Path) -> Iterator[Victim]:
+    """A server whose system calls fail."""
     require_native()
-    monkeypatch.setenv("LD_PRELOAD", str(shim))
-    with victim(tmp_path, executor="native") as server, udp(server.port) as asker:
+    with victim(shim.parent, prefix=["env", f"LD_PRELOAD={shim}"], executor="native") as running:
+        yield running
+
+
+def test_every_reply_is_sent_or_counted_as_not_sent(server: Victim) -> None:
+    with udp(server.port) as asker:
         hits, misses = range(2000), range(2000, 2200)
         for ident in hits:
             asker.send(make_query("mx1.example.com.", ident=ident))
@@ -119,23 +124,18 @@ def test_every_reply_is_sent_or_counted_as_not_sent(
         assert server.metric("rrdns_dns_dropped_total", reason="receive_error") > 0
 
 
-def test_a_connection_that_cannot_be_waited_for_is_closed(
-    tmp_path: Path, shim: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    require_native()
-    monkeypatch.setenv("LD_PRELOAD", str(shim))
+def test_a_connection_that_cannot_be_waited_for_is_closed(server: Victim) -> None:
     query = make_query("mx1.example.com.")
-    with victim(tmp_path, executor="native") as server:
-        answered = []
-        for _ in range(4):
-            with server.connect() as client:
-                received = b""
-                with suppress(ConnectionError):
-                    client.sendall(len(query).to_bytes(2, "big") + query)
-                    received = client.recv(4096)
-                answered.append(received[2:4] == query[:2])
-        # A query that has already arrived is answered without epoll, so some connections succeed.
-        assert any(answered)
-        wait_until(
-            lambda: server.metric("rrdns_tcp_connections") == 0, DEADLINE_SECONDS, "none is open"
-        )
+    answered = []
+    for _ in range(4):
+        with server.connect() as client:
+            received = b""
+            with suppress(ConnectionError):
+                client.sendall(len(query).to_bytes(2, "big") + query)
+                received = client.recv(4096)
+            answered.append(received[2:4] == query[:2])
+    # A query that has already arrived is answered without epoll, so some connections succeed.
+    assert any(answered)
+    wait_until(
+        lambda: server.metric("rrdns_tcp_connections") == 0, DEADLINE_SECONDS, "none is open"
+    )

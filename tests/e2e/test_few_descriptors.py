@@ -8,15 +8,15 @@ from urllib.error import HTTPError
 
 import pytest
 from support.machines.ports import free_port
-from support.machines.programs import require_program
 from support.servers.control import Control
-from support.servers.serving import configuration, fetch, serving
-from support.smtp.farm import farm
+from support.servers.forking import NEW_PROCESS, prelude
+from support.servers.serving import configuration, fetch, nodes_at, serving
 from support.waiting import wait_until
 from support.wire.asking import Dig
 
 NODES = {"server1": "127.0.28.1", "server2": "127.0.28.2", "server3": "127.0.28.3"}
 ALL = set(NODES.values())
+LOW_LIMIT = "import resource; resource.setrlimit(resource.RLIMIT_NOFILE, (512, 512))"
 
 
 def exhaust(pid: int) -> tuple[int, int]:
@@ -34,9 +34,9 @@ def write(path: Path, port: int, http: int, smtp: int) -> None:
             nodes=NODES,
             directory=path.parent,
             http=f'"127.0.0.1:{http}"',
-            # With these settings, a health state expires after 2.1 s without a check result.
-            health=f"port: {smtp}, interval: 300ms, connect_timeout: 500ms,"
-            " banner_timeout: 500ms, command_timeout: 100ms",
+            # With these settings, a health state expires after 1.1 s without a check result. The
+            # kernel answers a TCP check, so a node that is short of CPU time still passes.
+            health=f"port: {smtp}, check: tcp, interval: 200ms, connect_timeout: 500ms",
         )
     )
 
@@ -55,9 +55,9 @@ def test_dns_and_control_work_without_a_free_descriptor(tmp_path: Path, port: in
         }
 
     with (
-        farm([",".join(f"{address}:{smtp}" for address in sorted(ALL))]),
-        # `env` makes it a new process, which has yet to import the web application.
-        serving(path, prefix=["env"]) as server,
+        nodes_at({"all": [f"{address}:{smtp}" for address in ALL]}, tmp_path),
+        # A new process has yet to import the web application.
+        serving(path, prefix=NEW_PROCESS) as server,
         ExitStack() as stack,
     ):
         assert dig.addresses("mx1.example.com") == ALL
@@ -112,8 +112,8 @@ def test_a_low_limit_is_shared_out(tmp_path: Path, port: int) -> None:
     path = tmp_path / "rrdns.yaml"
     write(path, port, http, smtp)
     with (
-        farm([",".join(f"{address}:{smtp}" for address in sorted(ALL))]),
-        serving(path, prefix=[require_program("prlimit"), "--nofile=512:512"]) as server,
+        nodes_at({"all": [f"{address}:{smtp}" for address in ALL]}, tmp_path),
+        serving(path, prefix=prelude(LOW_LIMIT)) as server,
     ):
         server.wait_for_output("these limits are reduced to 128 and 128")
         assert Dig("127.0.0.1", port).addresses("mx1.example.com") == ALL

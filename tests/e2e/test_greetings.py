@@ -2,11 +2,11 @@
 
 import asyncio
 import re
-import sys
 from pathlib import Path
 
 import pytest
-from support.machines.programs import require_namespaces, require_program
+from support.machines.programs import require_namespaces
+from support.servers.forking import prelude
 from support.servers.serving import rrdns, serving
 from support.smtp.crowd import crowd
 from support.waiting import wait_until
@@ -14,10 +14,12 @@ from support.waiting import wait_until
 # RFC 5321, section 4.1.2: a domain, or an address literal.
 LABEL = "[A-Za-z0-9](?:[A-Za-z0-9-]*[A-Za-z0-9])?"
 VALID = re.compile(rf"{LABEL}(?:\.{LABEL})+|\[[0-9.]+\]|\[IPv6:[0-9A-Fa-f:.]+\]")
+# Gives the process a host name of its own; the number is CLONE_NEWUTS.
 TAKE_NAME = """\
-import os, socket, sys
-socket.sethostname(sys.argv[1])
-os.execvp(sys.argv[2], sys.argv[2:])
+import ctypes, socket
+if ctypes.CDLL(None).unshare(0x04000000):
+    sys.exit("cannot create a UTS namespace")
+socket.sethostname({!r})
 """
 
 
@@ -39,8 +41,7 @@ def test_the_machines_own_name_may_be_no_name(name: str, path: Path) -> None:
     with crowd({"server1": strict}) as peers:
         text = path.read_text().replace("check: none", f"port: {peers['server1'].port}")
         path.write_text(text.replace("192.0.2.11", "127.0.0.1"))
-        prefix = [require_program("unshare"), "--uts", sys.executable, "-c", TAKE_NAME, name]
-        done = rrdns("-c", str(path), "probe", "server1", prefix=prefix)
+        done = rrdns("-c", str(path), "probe", "server1", prefix=prelude(TAKE_NAME.format(name)))
     assert done.returncode == 0, done.stdout
 
 

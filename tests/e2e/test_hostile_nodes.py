@@ -20,9 +20,9 @@ def test_an_expensive_handshake_is_refused(tmp_path: Path, port: int) -> None:
     path = tmp_path / "rrdns.yaml"
     text = configuration(
         listen=[f"127.0.0.1:{port}"],
-        nodes=NODES,
+        nodes=NODES | {"server2": f"{NODES['server2']}, health: {{banner_timeout: 500ms}}"},
         directory=tmp_path,
-        health=f"port: {smtp}, interval: 300ms, fast_interval: 50ms, banner_timeout: 1s",
+        health=f"port: {smtp}, interval: 300ms, fast_interval: 50ms, banner_timeout: 1m",
     )
     path.write_text(text.replace("127.0.39.3}", "127.0.39.3, health: {check: starttls}}"))
     dig, control = Dig("127.0.0.1", port), Control(tmp_path / "control.sock")

@@ -6,6 +6,8 @@ import sys
 from support.machines.netns import Namespace, namespace
 from support.machines.programs import require_program
 from support.machines.segment import segment
+from support.servers.serving import run
+from support.waiting import wait_until
 
 HELD_BACK, SILENT, REFUSED = "10.25.0.1", "10.25.0.2", "10.25.0.3"
 FAR, FAR_IPV6 = "10.26.0.1", "fd26::1"  # Addresses outside this machine.
@@ -31,7 +33,9 @@ REFUSED_HERE = ["local", "this machine's own firewall refuses the packets"]
 
 
 def probed(inside: Namespace, *addresses: str) -> object:
-    return json.loads(inside.run(sys.executable, "-c", PROBES, *addresses))
+    done = run(inside.command(sys.executable, "-c", PROBES, *addresses))
+    assert done.returncode == 0, done.stderr
+    return json.loads(done.stdout)
 
 
 def test_a_local_firewall_drop_is_a_local_error() -> None:
@@ -50,19 +54,20 @@ add rule inet outgoing output ip daddr {FAR} reject
 add rule inet outgoing output ip6 daddr {FAR_IPV6} reject with icmpv6 admin-prohibited
 """,
         )
-        asked = HELD_BACK, SILENT, REFUSED, "fd25::1", FAR, FAR_IPV6, f"{HASTY} {HELD_BACK}"
-        found = probed(inside, *asked)
+        asked = HELD_BACK, SILENT, REFUSED, "fd25::1", FAR, FAR_IPV6
+        results = probed(inside, *asked)
+        # A local drop is detected only at the kernel's first retransmission, after one second, so
+        # a short check just times out, unless the machine holds it up for that long.
+        hasty = f"{HASTY} {HELD_BACK}"
+        wait_until(lambda: probed(inside, hasty) == [["timeout", None]], 60, "a plain timeout")
     why = "this machine's own firewall or queue drops the packets"
-    assert found == [
+    assert results == [
         ["local", why],
         ["timeout", None],
         ["unreachable", None],
         ["local", why],
         REFUSED_HERE,
         REFUSED_HERE,
-        # A local drop is detected only at the kernel's first retransmission, after one second, so
-        # the short check just times out.
-        ["timeout", None],
     ]
 
 
@@ -85,8 +90,8 @@ add rule inet outgoing output ip daddr 10.27.0.4 reject with icmp host-unreachab
 add rule inet outgoing output ip6 daddr fd27::4 reject with icmpv6 addr-unreachable
 """,
         )
-        found = probed(machines["server"], *node, "10.27.0.9")
+        machines["server"].run("sysctl", "-q", "net.ipv4.neigh.wire.mcast_solicit=1000")
+        results = probed(machines["server"], *node, "10.27.0.9")
     of_a_family = [["unreachable", None], REFUSED_HERE, REFUSED_HERE]
-    # No host has the last address. The kernel needs longer to find that out than the check's
-    # timeout.
-    assert found == [*of_a_family, *of_a_family, ["timeout", None]]
+    # No host has the last address. The kernel is set to ask for it far beyond the check's timeout.
+    assert results == [*of_a_family, *of_a_family, ["timeout", None]]

@@ -35,8 +35,9 @@ WHY = {
     NO_ROUTE: "Network is unreachable",
 }
 ALL = {*WHY, SILENT, GOOD}
-# With these settings, a health state expires after 4.5 s without a check result.
-HEALTH = "interval: 500ms, connect_timeout: 1500ms, banner_timeout: 1s, command_timeout: 250ms"
+# With these settings, a health state expires after 3 s without a check result. The kernel answers a
+# TCP check, so a node that is short of CPU time still passes.
+HEALTH = "check: tcp, interval: 500ms, connect_timeout: 1500ms"
 BREAK = f"""\
 add table inet outgoing
 add chain inet outgoing output {{ type filter hook output priority 0; policy accept; }}
@@ -99,7 +100,7 @@ def test_trouble_of_our_own_takes_no_node_out(tmp_path: Path) -> None:
         wait_until(lambda: answered() == ALL - {SILENT}, 20, "the silent node leaves alone")
         want: dict[str, tuple[str, str, str | None]]
         want = {address: ("unknown", "local", why) for address, why in WHY.items()}
-        want |= {SILENT: ("down", "timeout", None), GOOD: ("up", "ok", "node.test")}
+        want |= {SILENT: ("down", "timeout", None), GOOD: ("up", "ok", None)}
         wait_until(lambda: status() == want, 20, f"verdicts age: {status()}")
         assert answered() == ALL - {SILENT}
         mend(inside)

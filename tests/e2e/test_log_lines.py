@@ -7,17 +7,17 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
-import dns.message
-import dns.query
 import pytest
 from support.machines.ports import free_port
 from support.machines.processes import Background
 from support.servers.control import Control
 from support.servers.serving import configuration, nodes_at, serving
+from support.servers.victim import assert_answers
 from support.waiting import wait_until
 
 HEALTH = "port: {port}, interval: 200ms, fast_interval: 50ms, fall: 2, rise: 2"
 QUERIES = 300
+DELAYS = re.compile(r'event(?:=|": ")(?:stalled|late|probe_void)\b')
 LEADING = re.compile(r"time=\d\S+Z level=(?:info|warning|error) logger=rrdns\S* (?=\S)")
 PAIR = re.compile(r'(\w+)=("(?:[^"\\]|\\.)*"|\S*)')
 
@@ -61,13 +61,15 @@ def test_one_line_for_each_thing_that_happens_and_none_for_a_query(
             return [event for event in matching if keys.items() <= event.items()]
 
         assert [event["listen"] for event in logged("ready")] == [",".join(listen)]
-        assert len(logged("target_state", state="up")) == 2
+        wait_until(lambda: len(logged("target_state", state="up")) == 2, 60, "both nodes are up")
 
-        before = server.output
-        for _ in range(QUERIES):
-            query = dns.message.make_query("mx1.example.com", "A")
-            dns.query.udp(query, "127.0.0.1", timeout=60, port=port)
-        assert server.output == before
+        def lines() -> list[str]:
+            # A busy machine makes the server log its own delays.
+            return [line for line in server.output.splitlines() if not DELAYS.search(line)]
+
+        before = lines()
+        assert_answers(port, QUERIES)
+        assert lines() == before
 
         nodes["server1"].kill()
         wait_until(lambda: logged("target_state", state="down"), 20, "the node's end is told")

@@ -48,7 +48,7 @@ class _Asker(Thread):
         with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as asker:
             asker.settimeout(60)
             asker.connect(("127.0.0.1", self._port))
-            while not self.stopping.is_set():
+            while not self.stopping.wait(0.001):
                 said = tuple(self._one(asker, packet) for packet in self._packets)
                 if self.rounds[-1:] != [said]:
                     self.rounds.append(said)

@@ -1,30 +1,30 @@
 """Reloads under load, cold starts, and shutdown on SIGTERM."""
 
-import re
+import os
 import signal
 import socket
 from pathlib import Path
 
-import pytest
 from support.machines.ports import free_port
-from support.machines.processes import Background, background
+from support.machines.processes import background
 from support.servers.serving import RRDNS, fetch, rrdns, serving
 from support.waiting import wait_until
 from support.wire.asking import Dig
-from support.wire.dnsperf import dnsperf
+from support.wire.load import ask_in_turn, lossless_load
+from support.wire.queries import make_query
+from support.worlds.tables import rcode
 
-from bench.loads.dnsperf import parse, write_queries
+from rrdns.model.rrtypes import ANY, NOERROR
 
 ADDRESSES = {"192.0.2.11", "192.0.2.21"}
+MX1 = make_query("mx1.example.com.", "A")
 
 
-def test_reloads_lose_no_query(path: Path, port: int, tmp_path: Path) -> None:
+def test_reloads_lose_no_query(path: Path, port: int) -> None:
     good = path.read_text()
     dig = Dig("127.0.0.1", port)
-    queries = write_queries(tmp_path)
-    queries.write_text("mx1.example.com A\nmx2.example.com A\ncustomer.test MX\n")
-
-    def reload_three_times(server: Background) -> None:
+    queries = [MX1, make_query("mx2.example.com.", "A"), make_query("customer.test.", "MX")]
+    with serving(path) as server, lossless_load(port, queries, minimum=10_000):
         path.write_text(good.replace("192.0.2.21", "192.0.2.22"))
         server.send(signal.SIGHUP)
         changed = {"192.0.2.11", "192.0.2.22"}
@@ -39,21 +39,6 @@ def test_reloads_lose_no_query(path: Path, port: int, tmp_path: Path) -> None:
         path.write_text(good)
         server.send(signal.SIGHUP)
         wait_until(lambda: dig.addresses("mx1.example.com") == ADDRESSES, 60, "the mended file")
-
-    with serving(path) as server:
-        # Retry with a longer load, because on a busy machine the reloads may outlast it.
-        for seconds in (6, 30, 90):
-            command = dnsperf(port, queries, seconds=seconds, rate=2000, timeout_seconds=30)
-            with background(command, tmp_path / "load.log") as load:
-                load.wait_for_output("Sending queries")
-                reload_three_times(server)
-                has_outlived = load.process.poll() is None
-                assert load.wait(seconds + 60) == 0
-            answered = parse(load.output)
-            assert (answered.lost, answered.good) == (0, answered.sent)
-            if has_outlived and answered.sent > 10_000:
-                return
-    pytest.fail("the reloads took longer than the load, or the load was too small")
 
 
 def test_the_reload_command_reports_the_result(path: Path, port: int) -> None:
@@ -75,25 +60,26 @@ def test_the_reload_command_reports_the_result(path: Path, port: int) -> None:
 
 def test_a_reload_of_100000_domains_delays_no_answer(path: Path, port: int, tmp_path: Path) -> None:
     domains = tmp_path / "domains.txt"
-    domains.write_text("".join(f"customer{number}.test\n" for number in range(100_000)))
+    names = "".join(f"customer{number}.test\n" for number in range(100_000))
+    domains.write_text(names)
     path.write_text(path.read_text().replace("names: [customer.test]", "file: domains.txt"))
-    queries = tmp_path / "queries.txt"
-    queries.write_text("mx1.example.com A\ncustomer7.test MX\nwww.customer99999.test A\n")
+    queries = [MX1, make_query("customer7.test.", "MX"), make_query("customer99999.test.", "NS")]
     dig = Dig("127.0.0.1", port)
-    command = dnsperf(port, queries, seconds=4, rate=1000, timeout_seconds=30)
-    with serving(path) as server, background(command, tmp_path / "load.log") as load:
-        load.wait_for_output("Sending queries")
-        with domains.open("a") as file:
-            file.write("another.test\n")
+    with serving(path) as server, lossless_load(port, queries, minimum=3000):
+        domains.unlink()
+        os.mkfifo(domains)
         server.send(signal.SIGHUP)
-        wait_until(lambda: dig("another.test", "MX").values, 60, "the new domain is answered")
-        assert load.wait(60) == 0
-        assert (parse(load.output).lost, parse(load.output).sent > 3000) == (0, True)
-        latency = re.search(r"Average Latency \(s\): +([\d.]+)", load.output)
-        assert latency is not None
-        # A reload reads files outside the main thread, so queries wait only while that thread holds
-        # the GIL.
-        assert float(latency[1]) < 0.1
+        # The reload cannot end before the pipe is closed.
+        with domains.open("w") as pipe:
+            pipe.write(names)
+            pipe.flush()
+            # ANY has no precompiled answer, so it needs the server's main thread.
+            for query in (*queries, make_query("mx1.example.com.", ANY)):
+                assert {rcode(reply) for reply in ask_in_turn(port, query, 250)} == {NOERROR}
+            assert dig("www.customer99999.test", "A").status == "NXDOMAIN"
+            assert dig("another.test", "MX").status == "REFUSED"
+            pipe.write("another.test\n")
+        wait_until(lambda: dig.addresses("another.test", "MX"), 60, "the new domain is answered")
 
 
 def test_a_cold_start_serves_the_good_lines_of_a_domain_file(

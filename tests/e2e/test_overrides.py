@@ -168,16 +168,22 @@ def test_an_override_survives_reloads_restarts_and_kills(site: Site) -> None:
 
 def test_the_end_of_an_override_does_not_depend_on_who_is_running(site: Site) -> None:
     with killed_after(site.path):
-        first = site.control.put("server1", "down", **{"for": 2})
-        second = site.control.put("server2", "up", **{"for": "4s"})
-    ends = [done["changed"][0]["override"]["until"] for done in (first, second)]
-    wait_until(lambda: time.time() > ends[0], 5, "the end of the first one")
+        site.control.put("server1", "down", **{"for": 3600})
+        site.control.put("server2", "up", **{"for": "2h"})
+    # Backdate the overrides, as if the server had been off until a second before the later end.
+    file = site.state / "overrides.json"
+    saved = json.loads(file.read_text())
+    last_end = time.time() + 1
+    off_seconds = max(entry["until"] for entry in saved["overrides"]) - last_end
+    for entry in saved["overrides"]:
+        entry.update(since=entry["since"] - off_seconds, until=entry["until"] - off_seconds)
+    file.write_text(json.dumps(saved))
     with serving(site.path) as server:
         server.wait_for_output("event=override_expired node=server1")
         # The expired override is already gone from the first answer.
         assert site.addresses() == BOTH
         wait_until(lambda: not site.control.overrides(), 60, "the end of the second one")
-        assert time.time() >= ends[1] - 0.1
+        assert time.time() >= last_end - 0.1
 
 
 def test_a_restart_readmits_no_dead_node(tmp_path: Path, port: int) -> None:
@@ -190,7 +196,7 @@ def test_a_restart_readmits_no_dead_node(tmp_path: Path, port: int) -> None:
             assert site.addresses() == {ONE}
             kept = site.state / "health.json"
             wait_until(
-                lambda: kept.exists() and '"down"' in kept.read_text(), 10, "the verdict is kept"
+                lambda: kept.exists() and '"down"' in kept.read_text(), 60, "the verdict is kept"
             )
         # Make the checks so slow that only the saved state can mark server2 as down.
         text = site.path.read_text()

@@ -87,7 +87,7 @@ def settled(
 
 
 def ask(dig: Dig, host: str, count: int) -> list[tuple[str, ...]]:
-    return [tuple(dig(f"{host}.example.com", "A").values) for _ in range(count)]
+    return [tuple(reply.values) for reply in dig.repeat(count, f"{host}.example.com", "A")]
 
 
 def test_round_robin_turns_the_list_by_one(settled: tuple[Dig, Control]) -> None:

@@ -7,12 +7,17 @@ from pathlib import Path
 
 import pytest
 from support.machines.ports import free_port
-from support.machines.programs import require_program
+from support.servers.forking import prelude
 from support.servers.serving import complaints, fetch, rrdns, serving
 from support.waiting import wait_until
 from support.wire.asking import Dig
 
 ADDRESSES = {"192.0.2.11", "192.0.2.21"}
+# capset(2) with version 3 of its header, and empty sets.
+DROP_CAPABILITIES = """\
+from ctypes import CDLL, c_uint32
+assert CDLL(None).capset((c_uint32 * 2)(0x20080522, 0), (c_uint32 * 6)()) == 0
+"""
 
 
 @pytest.mark.parametrize("kind", [socket.SOCK_DGRAM, socket.SOCK_STREAM], ids=["udp", "tcp"])
@@ -46,8 +51,7 @@ def test_an_unreadable_file_is_one_clear_line(path: Path) -> None:
     if os.geteuid() == 0:
         # Root can read any file, so drop its capabilities and give the file to another user.
         os.chown(path, 65534, 65534)
-        setpriv = require_program("setpriv")
-        prefix = [setpriv, "--bounding-set=-all", "--inh-caps=-all", "--ambient-caps=-all", "--"]
+        prefix = prelude(DROP_CAPABILITIES)
     _refuses(rrdns("-c", str(path), "serve", prefix=prefix), str(path))
     checked = rrdns("-c", str(path), "check-config", prefix=prefix)
     _refuses(checked, str(path))

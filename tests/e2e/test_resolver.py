@@ -92,10 +92,10 @@ remote-control:
             serving(configuration, prefix=inside.command()),
         ):
             wait_until(
-                lambda: parent(".", "SOA", check=False).status == "NOERROR", 10, "the root answers"
+                lambda: parent(".", "SOA", check=False).status == "NOERROR", 60, "the root answers"
             )
             wait_until(
-                lambda: resolver(".", "NS", check=False).status == "NOERROR", 10, "unbound answers"
+                lambda: resolver(".", "NS", check=False).status == "NOERROR", 60, "unbound answers"
             )
             assert ours("mx1.example.com", "A").flags >= {"aa"}
             reply = resolver("mx1.example.com", "A")

@@ -5,6 +5,8 @@ from collections import Counter
 from collections.abc import Callable, Iterator
 
 import pytest
+from support.servers.control import Control
+from support.servers.failover import assert_quick_failover
 from support.servers.resolvers import BIND, UNBOUND, Resolver, resolver
 from support.servers.small_internet import NODES, SmallInternet, behind, small_internet
 from support.waiting import wait_until
@@ -47,21 +49,25 @@ def test_a_dead_node_leaves_resolver_answers_and_returns(
 ) -> None:
     ours = internet.ours()
 
-    def becomes(deadline_seconds: float, without: str) -> None:
+    def becomes(without: str) -> None:
         expected = _expected(without)
-        wait_until(lambda: _answers(ours.addresses) == expected, deadline_seconds, "rrdns")
+        wait_until(lambda: _answers(ours.addresses) == expected, 60, "rrdns")
         for running in resolvers:
             # The cache is not flushed here: the old answer expires with its one-second TTL.
             brief = behind("primary", "A", without=without)
-            wait_until(lambda: running.addresses("brief.example.com", "A") == brief, 20, "TTL")  # noqa: B023
+            wait_until(lambda: running.addresses("brief.example.com", "A") == brief, 60, "TTL")  # noqa: B023
+            assert {ttl for _, ttl, _, _ in running.ask("brief.example.com", "A").answers} <= {0, 1}
             running.flush()
             assert _answers(running.addresses) == expected
 
-    becomes(0, without="")
+    assert {ttl for _, ttl, _, _ in ours("brief.example.com", "A").answers} == {1}
+    assert_quick_failover(Control(internet.directory / "control.sock"))
+    assert _answers(ours.addresses) == _expected(without="")
+    becomes(without="")
     internet.nodes["server2"].kill()
-    becomes(4, without="server2")
+    becomes(without="server2")
     internet.revive("server2")
-    becomes(6, without="")
+    becomes(without="")
 
 
 @pytest.mark.parametrize("family", ["A", "AAAA"])

@@ -8,6 +8,9 @@ from pathlib import Path
 
 import pytest
 from support.machines.netns import Namespace, namespace
+from support.machines.processes import Background
+from support.servers.control import Control
+from support.servers.failover import assert_quick_failover
 from support.servers.serving import nodes_at, serving, start_node
 from support.waiting import wait_until
 from support.wire.asking import Dig
@@ -56,6 +59,10 @@ def _in_a_fresh_system(inside: Namespace) -> list[str]:
     return inside.command("sh", "-c", f'{mounts} && exec "$@"', "sh")
 
 
+def _control(server: Background) -> Control:
+    return Control(Path(f"/proc/{server.pid}/root/run/rrdns/control.sock"))
+
+
 def _answers(inside: Namespace) -> dict[str, set[str]]:
     dig = Dig("127.0.0.1", prefix=inside.command())
     return {host: dig.addresses(f"{host}.example.com") for host in HOSTS}
@@ -94,6 +101,7 @@ def test_the_shipped_cluster_answers_and_follows_its_nodes(tmp_path: Path) -> No
         )
         nodes[first] = start_node(places[first], tmp_path / "again.log", inside.command())
         wait_until(lambda: _answers(inside) == everyone, 60, "the node comes back")
+        assert_quick_failover(_control(server))
 
 
 @pytest.mark.slow
@@ -120,9 +128,10 @@ def test_adding_the_third_server_is_one_line(tmp_path: Path) -> None:
             lambda: all(
                 len(addresses) == 3 and addresses & new for addresses in _answers(inside).values()
             ),
-            6,
+            60,
             "the third server is in every answer",
         )
+        assert_quick_failover(_control(server))
 
 
 @pytest.mark.parametrize(

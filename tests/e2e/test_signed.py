@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 from support.machines.ports import free_port
 from support.machines.programs import require_program
-from support.servers.serving import RRDNS, serving
+from support.servers.serving import rrdns, serving
 from support.stages.executors import require_executor
 
 CONFIGURATION = """\
@@ -56,9 +56,9 @@ def _anchor(directory: Path, stem: str, zone: str) -> str:
     # Use the zone's original key as the trust anchor, because the parent's DS refers to it.
     files = (directory / "keys").glob(f"K{stem}.+013+*.key")
     file = next(file for file in files if "SyncDelete" in file.read_text() or "prof" in stem)
-    found = re.search(r"DNSKEY (\d+ \d+ \d+) (\S+)", file.read_text())
-    assert found is not None
-    return f'trust-anchors {{ {zone}. static-key {found[1]} "{found[2]}"; }};\n'
+    match = re.search(r"DNSKEY (\d+ \d+ \d+) (\S+)", file.read_text())
+    assert match is not None
+    return f'trust-anchors {{ {zone}. static-key {match[1]} "{match[2]}"; }};\n'
 
 
 @pytest.mark.parametrize("executor", ["native", "python"])
@@ -69,10 +69,8 @@ def test_delv_validates_every_kind_of_answer(tmp_path: Path, executor: str) -> N
     text = CONFIGURATION.format(port=port)
     path.write_text(text.replace("server: {", f"server: {{executor: {executor}, ", 1))
     with serving(path):
-        rolled = subprocess.run(
-            [*RRDNS, "-c", str(path), "dnssec", "roll", "example.com"],
-            capture_output=True, text=True, check=True,
-        )  # fmt: skip
+        rolled = rrdns("-c", str(path), "dnssec", "roll", "example.com")
+        assert rolled.returncode == 0, rolled.stderr
         assert "the new DS can be submitted" in rolled.stdout
         for zone, questions in QUESTIONS.items():
             stem = zone if zone == "example.com" else "default.profile"

@@ -77,22 +77,22 @@ class Panel:
 @pytest.fixture
 def panel(path: Path) -> Iterator[Panel]:
     """Add the three sources to the configuration, with a state directory to save their lists."""
-    found = Panel(path.parent)
+    sources = Panel(path.parent)
     (path.parent / "state").mkdir()
     (path.parent / "headers").write_text(f"Authorization: {SECRET}\n")
     text = path.read_text().replace("state_directory: null", "state_directory: state")
     path.write_text(f"""{text}
-  - url: {{url: "{found.url}", headers_file: headers, format: json, path: "data[*].name",
+  - url: {{url: "{sources.url}", headers_file: headers, format: json, path: "data[*].name",
       refresh: 1s}}
-  - command: {{run: [cat, {found.table}], refresh: 1s}}
+  - command: {{run: [cat, {sources.table}], refresh: 1s}}
   - sql: {{url: "sqlite:///panel.db", query: select name from domains, refresh: 1s}}
 """)
-    thread = threading.Thread(target=found.server.serve_forever)
+    thread = threading.Thread(target=sources.server.serve_forever)
     thread.start()
-    yield found
-    found.server.shutdown()
+    yield sources
+    sources.server.shutdown()
     thread.join()
-    found.server.server_close()
+    sources.server.server_close()
 
 
 def test_the_life_of_three_lists(path: Path, port: int, panel: Panel) -> None:
@@ -119,23 +119,27 @@ def test_the_life_of_three_lists(path: Path, port: int, panel: Panel) -> None:
             assert not is_answered(f"{kind}-customer0.test")
             # shared.test is served until the last source, the database, drops it.
             assert is_answered("shared.test") == (kind != "database")
-            # An emptied list is held back as a likely mistake, until the operator accepts it.
             panel.put(kind)
+
+        # An emptied list is held back as a likely mistake, until the operator accepts it.
+        for kind, name in names.items():
             wait_until(partial(state, kind, "held_back"), SECONDS, "it to be held back")
             assert is_answered(f"{kind}-new.test")
-            assert rrdns("-c", str(path), "domain", "accept", names[kind]).returncode == 0
+            assert rrdns("-c", str(path), "domain", "accept", name).returncode == 0
             assert not is_answered(f"{kind}-new.test")
             panel.put(kind, f"{kind}-last.test")
+
+        wait_until(lambda: panel.unchanged, SECONDS, "an answer without the page")
+        for kind in names:
             wait_until(partial(is_answered, f"{kind}-last.test"), SECONDS, "the last one")
-            if kind == "page":
-                wait_until(lambda: panel.unchanged, SECONDS, "an answer without the page")
             panel.fail(kind)
+        for kind in names:
             wait_until(partial(state, kind, "trouble"), SECONDS, "the trouble")
             assert is_answered(f"{kind}-last.test")
         words = Path(f"/proc/{server.pid}/cmdline").read_text()
-        told = words + server.output + str(control.status())
+        shown = words + server.output + str(control.status())
     # After a restart with all three sources failing, the saved lists are served.
     with serving(path) as server:
         assert all(is_answered(f"{kind}-last.test") for kind in names)
-        told += server.output + rrdns("-c", str(path), "status").stdout
-    assert SECRET not in told
+        shown += server.output + rrdns("-c", str(path), "status").stdout
+    assert SECRET not in shown

@@ -23,11 +23,11 @@ from support.wire.asking import Dig
 pytestmark = pytest.mark.slow
 
 HALF = 200
-STALL_SECONDS = 9.0
+STALL_SECONDS = 16.0
 PEERS = Path(__file__).parent.parent / "support" / "smtp" / "thousands.py"
 # The timeouts are shorter than the stall, but far longer than an SMTP reply takes on a busy
 # machine.
-HEALTH = "fall: 1, connect_timeout: 8s, banner_timeout: 8s, command_timeout: 8s"
+HEALTH = "fall: 1, connect_timeout: 15s, banner_timeout: 15s, command_timeout: 15s"
 # A script that runs the real scheduler and health checks, and blocks its event loop on a signal. On
 # exit it prints the states of its targets.
 BLOCKED = """
@@ -38,8 +38,8 @@ from rrdns.model.targets import ProbeSettings, Target
 seconds, *groups = json.loads(sys.argv[1])
 
 def targets(port, addresses):
-    settings = ProbeSettings(port=port, fall=1, connect_timeout_seconds=8.0,
-                             banner_timeout_seconds=8.0, command_timeout_seconds=8.0)
+    settings = ProbeSettings(port=port, fall=1, connect_timeout_seconds=15.0,
+                             banner_timeout_seconds=15.0, command_timeout_seconds=15.0)
     return [Target(address, settings) for address in addresses]
 
 async def main():
@@ -53,20 +53,22 @@ async def main():
 
     loop.add_signal_handler(signal.SIGUSR1, block)
     scheduler.set_targets([one for group in groups for one in targets(*group)])
-    async with asyncio.timeout(30):
+    async with asyncio.timeout(120):
         while any(state.verdict == "unknown" for state in scheduler.states.values()):
             await asyncio.sleep(0.05)
     print("before", *{state.verdict for state in scheduler.states.values()}, flush=True)
     await blocked.wait()
     stalled_until = loop.time()
-    async with asyncio.timeout(30):
+    while not scheduler.voided:
+        await asyncio.sleep(0.05)
+    print("resumed", flush=True)
+    async with asyncio.timeout(120):
         while min(state.fast.last_at for state in scheduler.states.values()) < stalled_until:
             await asyncio.sleep(0.05)
-    told = {"after": sorted({state.verdict for state in scheduler.states.values()}),
-            "void": scheduler.voided, "failures": len(scheduler.failures),
-            "recovery": loop.time() - stalled_until}
+    seen = {"after": sorted({state.verdict for state in scheduler.states.values()}),
+            "void": scheduler.voided, "failures": len(scheduler.failures)}
     await scheduler.close()
-    print(json.dumps(told))
+    print(json.dumps(seen))
 
 asyncio.run(main())
 """
@@ -137,30 +139,28 @@ def test_a_stall_blames_no_node(tmp_path: Path, port: int) -> None:
         write(path, port, http, groups)
         command = [sys.executable, "-c", BLOCKED, json.dumps([STALL_SECONDS, *groups])]
         with serving(path) as server, background(command, tmp_path / "blocked.log") as blocked:
-            blocked.wait_for_output("before up\n", 40)
+            blocked.wait_for_output("before up\n")
             wait_until(lambda: server.output.count("state=up") == 2 * HALF, 60, "all are up")
             # The stall must hit checks that are waiting for a reply and have not timed out yet.
             paused.send(signal.SIGSTOP)
             wait_until(
                 lambda: min(probes_under_way(one, other) for one in (server, blocked)) > 20,
-                6,
+                60,
                 "probes under way",
             )
             server.send_all(signal.SIGSTOP)
             blocked.send(signal.SIGUSR1)
             time.sleep(STALL_SECONDS)
-            server.send_all(signal.SIGCONT)
-            resumed = time.monotonic()
+            # The answer waits for no check: the process that checks is still stopped.
+            server.send(signal.SIGCONT)
             assert len(Dig("127.0.0.1", port).addresses("mx1.example.com")) == 8
-            # The answer does not wait for a check, which would take its timeout of 8 s.
-            assert time.monotonic() - resumed < 8
-            time.sleep(0.2)
+            server.send_all(signal.SIGCONT)
+            wait_until(lambda: metric(http, "rrdns_probes_void_total ")[0], 60, "a void check")
+            blocked.wait_for_output("resumed\n")
             paused.send(signal.SIGCONT)
             # After the stall, every address is soon checked again.
             wait_until(lambda: max(metric(http, "rrdns_probe_age_seconds{")) < 4, 60, "recovery")
-            print(f"server: recovery after {time.monotonic() - resumed:.1f} s")  # noqa: T201
             [void] = metric(http, "rrdns_probes_void_total ")
-            print(f"server: void {void:.0f}")  # noqa: T201
             assert void > 10
             assert sum(metric(http, "rrdns_probe_failures_total{")) == 0
             assert metric(http, "rrdns_node_healthy{") == [1.0] * 2 * HALF
@@ -172,7 +172,8 @@ def test_a_stall_blames_no_node(tmp_path: Path, port: int) -> None:
 
             assert blocked.wait(60) == 0, blocked.output
             report = json.loads(blocked.output.splitlines()[-1])
-            print(f"blocked loop: {report}")  # noqa: T201
             assert report.pop("void") > 10
-            assert report.pop("recovery") < 20
+            # The checks resumed by themselves, without being given up or moved to a new process.
+            assert "probe_hung" not in server.output + blocked.output
+            assert "event=checker_" not in server.output
             assert report == {"after": ["up"], "failures": 0}

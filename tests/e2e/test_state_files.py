@@ -116,10 +116,21 @@ def site(tmp_path, port):
     return Site(tmp_path, port)
 
 
-@pytest.fixture
-def filled(site):
+@pytest.fixture(scope="module")
+def first_run(tmp_path_factory):
+    """A site after its server's first run, and a copy of its files."""
+    site = Site(tmp_path_factory.mktemp("site"), free_port())
     with serving(site.path):
         site.fill()
+    return site, shutil.copytree(site.directory, tmp_path_factory.mktemp("copy") / "site")
+
+
+@pytest.fixture
+def filled(first_run):
+    # The state files name the directory, so each test gets the files back in the same place.
+    site, copy = first_run
+    shutil.rmtree(site.directory)
+    shutil.copytree(copy, site.directory)
     return site
 
 

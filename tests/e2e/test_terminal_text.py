@@ -1,8 +1,9 @@
 """The installed program escapes control characters on a real terminal."""
 
 import os
-import subprocess
-import sys
+from contextlib import chdir
+
+from support.servers.forking import RRDNS, forked
 
 CONFIG = """\
 health: {check: none}
@@ -19,8 +20,8 @@ ZONE = "$ORIGIN shop.test.\n$TTL 60\n@ SOA ns1 hostmaster 1 2 3 4 5\n@ NS ns1.ex
 def on_terminal(directory, *arguments):
     screen, program_side = os.openpty()
     with os.fdopen(screen, "rb", buffering=0) as output, os.fdopen(program_side, "wb") as terminal:
-        command = [sys.executable, "-m", "rrdns", *arguments]
-        subprocess.run(command, stdout=terminal, stderr=terminal, cwd=directory, check=True)
+        with chdir(directory):
+            assert forked([*RRDNS, *arguments], terminal, terminal).wait(200) == 0
         terminal.write(b"\0")
         terminal.flush()
         shown = b""

@@ -210,7 +210,7 @@ class Fleet:
     def newest(self, server: int) -> set[str]:
         """Return the SOA of one server."""
         query = dns.message.make_query(ZONE, "SOA")
-        reply = dns.query.udp(query, OURS[server], timeout=2, port=self.own_ports[server])
+        reply = dns.query.udp(query, OURS[server], timeout=60, port=self.own_ports[server])
         return {rdata.to_text() for rdata in reply.answer[0]}
 
 

@@ -28,8 +28,9 @@ NODES = {f"server{number}": f"127.0.38.{number}" for number in (1, 2, 3)}
 ALL = set(NODES.values())
 # Attacks run in pairs to save time, because each must last until a node is removed and restored.
 PAIRS = (("pipelined", "pages"), ("bursts", "huge"))
-# With these settings, a hanging node is removed after two timeouts and a short pause.
-HEALTH = "interval: 500ms, fast_interval: 100ms, connect_timeout: 1s, banner_timeout: 1s"
+HEALTH = "interval: 500ms, fast_interval: 100ms, banner_timeout: 1m, damping: false"
+# Only the node that is made to hang has a short timeout.
+CHECKED = NODES | {"server2": "127.0.38.2, health: {banner_timeout: 1s}"}
 
 
 @dataclass(frozen=True)
@@ -51,7 +52,7 @@ def attacked(directory: Path, executor: str) -> Iterator[Victim]:
     path.write_text(
         configuration(
             listen=[f"127.0.0.1:{port}"],
-            nodes=NODES,
+            nodes=CHECKED,
             directory=directory,
             http=f'"127.0.0.1:{http}"',
             health=f"port: {smtp}, {HEALTH}",

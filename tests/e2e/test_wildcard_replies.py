@@ -39,9 +39,12 @@ def two_wires() -> Iterator[tuple[Namespace, Namespace]]:
         for machine, number in ((server, "1"), (client, "2")):
             # Without arp_ignore and arp_announce, ARP would find the client over the other link
             # too.
-            for setting in ("rp_filter=0", "arp_ignore=1", "arp_announce=2"):
-                for key in ("all", "default", "wire1", "wire2"):
-                    machine.run("sysctl", "-q", "-w", f"net.ipv4.conf.{key}.{setting}")
+            settings = [
+                f"net.ipv4.conf.{key}.{setting}"
+                for setting in ("rp_filter=0", "arp_ignore=1", "arp_announce=2")
+                for key in ("all", "default", "wire1", "wire2")
+            ]
+            machine.run("sysctl", "-q", "-w", *settings)
             for wire in ("1", "2"):
                 machine.run("ip", "link", "set", f"wire{wire}", "up")
                 for address in (

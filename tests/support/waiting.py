@@ -10,8 +10,10 @@ from collections.abc import Callable
 from typing import TypeVar
 
 T = TypeVar("T")
-# Pause in proportion to the time that a poll took, so that polling leaves CPU for other tests.
+# Pause in proportion to the time that a poll took, and to the time spent waiting so far, so that
+# polling leaves CPU for other tests.
 _PAUSE_BY_ASKING = 3
+_PAUSE_BY_WAITING = 0.15
 _LONGEST_PAUSE_SECONDS = 0.5
 
 
@@ -20,20 +22,20 @@ def wait_until(
     deadline_seconds: float,
     what: str,
     *,
-    pause_seconds: float = 0.05,
+    pause_seconds: float = 0.01,
 ) -> T:
     """Return the condition's first true value; AssertionError names `what` after the deadline."""
-    end = time.monotonic() + deadline_seconds
+    start = time.monotonic()
     while True:
         begun = time.monotonic()
         value = condition()
         if value:
             return value
         now = time.monotonic()
-        if now > end:
+        if now - start > deadline_seconds:
             raise AssertionError(f"{what}: not within {deadline_seconds} s (last: {value!r})")
-        asked = min(_PAUSE_BY_ASKING * (now - begun), _LONGEST_PAUSE_SECONDS)
-        time.sleep(max(asked, pause_seconds))
+        pause = max(_PAUSE_BY_ASKING * (now - begun), _PAUSE_BY_WAITING * (now - start))
+        time.sleep(max(min(pause, _LONGEST_PAUSE_SECONDS), pause_seconds))
 
 
 async def until(

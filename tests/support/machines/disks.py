@@ -36,7 +36,7 @@ class Disk:
         command = ["mount", "-o", f"remount,{option}", str(self.path)]
         wait_until(
             lambda: subprocess.run(command, capture_output=True, check=False).returncode == 0,
-            10,
+            60,
             f"{self.path} becomes {option}",
         )
 
@@ -47,9 +47,9 @@ def disk(path: Path) -> Iterator[Disk]:
     require_program("mount")
     path.mkdir()
     command = ["mount", "-t", "tmpfs", "-o", "size=64k,mode=0755", "rrdns-test", str(path)]
-    made = subprocess.run(command, capture_output=True, text=True, check=False)
-    if made.returncode != 0:
-        missing(f"mounting a disk needs root (CAP_SYS_ADMIN): {made.stderr.strip()}")
+    mounted = subprocess.run(command, capture_output=True, text=True, check=False)
+    if mounted.returncode != 0:
+        missing(f"mounting a disk needs root (CAP_SYS_ADMIN): {mounted.stderr.strip()}")
     try:
         yield Disk(path)
     finally:

@@ -44,11 +44,13 @@ class Namespace:
         assert done.returncode == 0, f"{words}: {done.stderr}{done.stdout}"
         return done.stdout
 
+    def ip(self, *commands: str) -> None:
+        """Run several `ip` commands in one process."""
+        self.run("ip", "-batch", "-", stdin="".join(f"{command}\n" for command in commands))
+
     def add_addresses(self, addresses: Sequence[str]) -> None:
         """Give the loopback interface more addresses; usable at once."""
-        for address in addresses:
-            length, extra = ("128", ["nodad"]) if ":" in address else ("32", [])
-            self.run("ip", "address", "add", f"{address}/{length}", "dev", "lo", *extra)
+        self.ip(*(f"address add {each} dev lo{' nodad' * (':' in each)}" for each in addresses))
 
     def lead_away(self, *networks: str) -> None:
         """Route the given networks to a dead-end interface, so that packets to them are lost."""
@@ -123,9 +125,9 @@ def namespace(*addresses: str) -> Iterator[Namespace]:
     name = f"rrdns-{os.getpid()}-{next(_NUMBERS)}"
     subprocess.run(["ip", "netns", "add", name], check=True)
     try:
-        made = Namespace(name)
-        made.run("ip", "link", "set", "lo", "up")
-        made.add_addresses(addresses)
-        yield made
+        inside = Namespace(name)
+        inside.run("ip", "link", "set", "lo", "up")
+        inside.add_addresses(addresses)
+        yield inside
     finally:
         subprocess.run(["ip", "netns", "del", name], check=True)

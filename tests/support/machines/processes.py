@@ -23,7 +23,7 @@ class Background:
     ) -> None:
         self.output_path = output
         with output.open("wb") as file:
-            fork = None if pass_fds else forked(command, file, file, env)
+            fork = forked(command, file, file, env, pass_fds)
             self.process = fork or subprocess.Popen(
                 command,
                 stdin=subprocess.DEVNULL,

@@ -30,14 +30,15 @@ def segment(machines: Mapping[str, Sequence[str]]) -> Iterator[dict[str, Namespa
         joined = {}
         for name, addresses in machines.items():
             machine = joined[name] = stack.enter_context(namespace())
-            port, size = f"port{next(_NUMBERS)}", ["mtu", str(MTU_BYTES)]
-            peer = ["peer", "name", "wire", *size, "netns", machine.name]
-            _ip(bridge, "link", "add", port, *size, "type", "veth", *peer)
-            _ip(bridge, "link", "set", port, "master", "bridge", "up")
-            _ip(machine, "link", "set", "wire", "up")
-            for address in addresses:
-                usable_at_once = ["nodad"] if ":" in address else []
-                _ip(machine, "address", "add", address, "dev", "wire", *usable_at_once)
+            port, size = f"port{next(_NUMBERS)}", f"mtu {MTU_BYTES}"
+            bridge.ip(
+                f"link add {port} {size} type veth peer name wire {size} netns {machine.name}",
+                f"link set {port} master bridge up",
+            )
+            machine.ip(
+                "link set wire up",
+                *(f"address add {each} dev wire{' nodad' * (':' in each)}" for each in addresses),
+            )
         yield joined
 
 

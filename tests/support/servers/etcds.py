@@ -76,6 +76,7 @@ class Etcds:
             f"--advertise-client-urls=https://{address}:2379",
             *(f"--cert-file={own}/server.pem", f"--key-file={own}/server.key"),
             *("--client-cert-auth", f"--trusted-ca-file={own}/ca.pem"),
+            "--bcrypt-cost=4",
             # Long timeouts avoid spurious etcd elections on a slow test machine.
             *("--heartbeat-interval=250", "--election-timeout=2500"),
         ]

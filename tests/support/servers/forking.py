@@ -1,4 +1,4 @@
-"""Runs rrdns commands and SMTP nodes in forks of a process that has imported everything.
+"""Runs rrdns, the agent and SMTP nodes in forks of a process that has imported everything.
 
 Imports take most of the start-up CPU time, and the tests start hundreds of servers and commands. A
 fork behaves like the real program, except for settings that OpenSSL and Python read at start-up.
@@ -6,11 +6,12 @@ Commands that depend on those settings, or change them, are started normally. On
 module teardown, which would copy the memory that it shares.
 """
 
-import asyncio
 import atexit
 import ctypes
+import fcntl
 import gc
 import importlib
+import io
 import json
 import os
 import select
@@ -27,28 +28,71 @@ from rrdns.prober.spawn import CheckerProcess, prepare_handshakes, spawn_checker
 # The command lines with which tests start rrdns and an SMTP node.
 RRDNS = [sys.executable, "-m", "rrdns"]
 SMTP_NODE = [sys.executable, str(Path(__file__).parents[1] / "smtp" / "node.py")]
+AGENT = [sys.executable, str(Path(__file__).parents[3] / "agent" / "rrdns-agent")]
+_SCRIPT = [sys.executable, "-c"]
 _CHECKER = "rrdns.prober.checker"
 # A test of what a server imports late, such as the web application, must not use a fork.
 IMPORTED = (
+    "tempfile",
+    "difflib",
+    "encodings.idna",
+    "zipfile",
     "rrdns.__main__",
     "rrdns.cli.check_config",
     "rrdns.cli.domain",
     "rrdns.cli.node",
+    "rrdns.cli.probe",
     "rrdns.cli.serve",
     "rrdns.cli.status",
+    "rrdns.features.delegation.cli",
+    "rrdns.features.dnssec.component",
+    "rrdns.features.dnssec.config",
+    "rrdns.features.dnssec.service",
+    "rrdns.features.peers.service",
+    "rrdns.features.whole_zones.config",
     _CHECKER,
     "rrdns.service.service",
     "rrdns.service.web_backend",
     "rrdns.web.app",
     "rrdns.web.connections",
+    "rrdns.web.control_api",
+    "rrdns.web.exposition",
+    "rrdns.web.metrics",
     "support.smtp.node",
 )
 # Commands that are never forked: they read OpenSSL's settings from the environment, or their
 # start-up time is measured.
-OTHERS = {"audit", "demo", "probe", "tlsa", "--version"}
+OTHERS = {"probe", "tlsa", "--version"}
+# Time limits after which rrdns goes on without a result. On a busy machine they would expire, so
+# forks get longer ones. A test of such a limit starts a new process, with the prefix NEW_PROCESS.
+TIME_LIMITS = (
+    "rrdns.config.files.reading._SECONDS",
+    "rrdns.server.native_udp._DRAIN_SECONDS",
+    "rrdns.server.udp._DRAIN_SECONDS",
+    "rrdns.service.checks._FIRST_ROUND_SECONDS",
+    "rrdns.service.service._STOP_SECONDS",
+)
+NEW_PROCESS = ("env",)
 _STARTED_WITH = ("PYTHON", "LANG", "LC_", "LD_", "OPENSSL")
 _IN_NAMESPACE = ["ip", "netns", "exec"]
 _CLONE_NEWNET = 0x40000000
+
+
+def prelude(code):
+    """Return a prefix for an rrdns command line, which first runs Python code in its process."""
+    run = "sys.argv = sys.argv[3:]\nfrom rrdns.__main__ import main\nmain()"
+    return [*_SCRIPT, f"import os, sys\n{code}\n{run}"]
+
+
+def with_constants(values):
+    """Return a prefix that replaces constants by their full names, so that a test waits less."""
+    return prelude(
+        "import importlib\n"
+        f"for name, value in {values!r}.items():\n"
+        "    module, _, attribute = name.rpartition('.')\n"
+        "    getattr(importlib.import_module(module), attribute)\n"
+        "    setattr(sys.modules[module], attribute, value)"
+    )
 
 
 def _fixed(environment):
@@ -105,7 +149,7 @@ def forked_checker():
         return spawn_checker()
     ours, theirs = socket.socketpair()
     with theirs:
-        process = Forked(origin, [_CHECKER], None, environment, [theirs.fileno(), 1, 2])
+        process = Forked(origin, [_CHECKER], None, environment, {0: theirs.fileno(), 1: 1, 2: 2})
     return _ForkedChecker(process, ours)
 
 
@@ -122,12 +166,13 @@ class _ForkedChecker(CheckerProcess):
         self._process.wait()
 
 
-def forked(command, output, errors, env=None):
+def forked(command, output, errors, env=None, pass_fds=()):
     """Run a command line in a fork; return None if it must be started normally instead."""
     command, namespace = list(map(str, command)), None
     if command[:3] == _IN_NAMESPACE:
         namespace, command = command[3], command[4:]
-    program = next((each for each in (RRDNS, SMTP_NODE) if command[: len(each)] == each), None)
+    programs = (RRDNS, SMTP_NODE, AGENT, _SCRIPT)
+    program = next((each for each in programs if command[: len(each)] == each), None)
     if program is None:
         return None
     words = command[len(program) :]
@@ -137,7 +182,8 @@ def forked(command, output, errors, env=None):
     if _origin().environment != _fixed(environment):
         return None
     with Path(os.devnull).open() as nothing:
-        streams = [nothing.fileno(), output.fileno(), errors.fileno()]
+        streams = {0: nothing.fileno(), 1: output.fileno(), 2: errors.fileno()}
+        streams |= {number: number for number in pass_fds}
         return Forked(_origin(), [program[-1], *words], namespace, environment, streams)
 
 
@@ -153,8 +199,9 @@ class Forked:
             "namespace": namespace,
             "directory": str(Path.cwd()),
             "environment": environment,
+            "descriptors": list(streams),
         }
-        self.pid = origin.ask(request, streams)
+        self.pid = origin.ask(request, list(streams.values()))
 
     def poll(self):
         if self.returncode is None:
@@ -186,10 +233,33 @@ def enter(namespace):
             raise OSError(ctypes.get_errno(), "setns")
 
 
+def _replace(name, value):
+    """Set an attribute of a module, if this process has imported the module."""
+    module, _, attribute = name.rpartition(".")
+    if module in sys.modules:
+        assert hasattr(sys.modules[module], attribute), name
+        setattr(sys.modules[module], attribute, value)
+
+
+def _renumber(descriptors, numbers):
+    # First move the descriptors above the wanted numbers, so that dup2 overwrites none of them.
+    above = [fcntl.fcntl(each, fcntl.F_DUPFD, max(numbers) + 1) for each in descriptors]
+    for descriptor in descriptors:
+        os.close(descriptor)
+    for descriptor, number in zip(above, numbers, strict=True):
+        os.dup2(descriptor, number)
+        os.close(descriptor)
+
+
+@cache
+def _compiled(path):
+    return compile(Path(path).read_text(), path, "exec")
+
+
 def _serve(link):
     """Fork for each request; return in the fork, ready to run the command."""
     while True:
-        data, descriptors, _, _ = socket.recv_fds(link, 1 << 20, 3)
+        data, descriptors, _, _ = socket.recv_fds(link, 1 << 20, 16)
         if not data:
             os._exit(0)
         request = json.loads(data)
@@ -199,9 +269,12 @@ def _serve(link):
         elif not (answer := os.fork()):
             link.close()
             os.setsid()
-            for number, descriptor in enumerate(descriptors):
-                os.dup2(descriptor, number)
-                os.close(descriptor)
+            _renumber(descriptors, request["descriptors"])
+            # The inherited objects remember what kind of file they were opened on.
+            sys.stdout, sys.stderr = (
+                io.TextIOWrapper(io.FileIO(number, "w", False), errors=errors, write_through=True)
+                for number, errors in ((1, "strict"), (2, "backslashreplace"))
+            )
             if request["namespace"]:
                 enter(request["namespace"])
             os.chdir(request["directory"])
@@ -216,15 +289,15 @@ def _serve(link):
 
 def _run(program):
     """Run the program of a fork, and return its exit status."""
-    if program == SMTP_NODE[-1]:
-        asyncio.run(sys.modules["support.smtp.node"].main(sys.argv[1:]))
-        return 0
-    if program == _CHECKER:
-        # Its channel to the server arrives as standard input.
-        sys.modules[_CHECKER].run(0)
-        return 0
     try:
-        sys.modules["rrdns.__main__"].main()
+        if program == _CHECKER:
+            # Its channel to the server arrives as standard input.
+            sys.modules[_CHECKER].run(0)
+        elif program == RRDNS[-1]:
+            sys.modules["rrdns.__main__"].main()
+        else:
+            code = sys.argv.pop(1) if program == _SCRIPT[-1] else _compiled(program)
+            exec(code, {"__name__": "__main__"})
     except SystemExit as ended:
         if isinstance(ended.code, int):
             return ended.code
@@ -249,7 +322,11 @@ if __name__ == "__main__":
     sys.path.append(str(Path(__file__).parents[2]))
     for _name in sys.argv[2:]:
         importlib.import_module(_name)
+    for _name in TIME_LIMITS:
+        _replace(_name, 90.0)
+    # A command that misses its server would query every other server on the machine.
+    _replace("rrdns.cli.client.control_sockets", tuple)
+    _compiled(AGENT[-1])
     gc.freeze()
     _serve(socket.socket(fileno=int(sys.argv[1])))
-    gc.unfreeze()
     _end(_run(sys.argv[0]))

@@ -24,6 +24,8 @@ def nsd(
 server:
 {listen}    username: ""
     rrl-ratelimit: 0
+    # Allocating the default table takes much of the start-up time.
+    rrl-size: 1
     database: ""
     zonesdir: "{directory}"
     pidfile: "{directory}/nsd.pid"

@@ -152,6 +152,8 @@ server:
     interface: {address}
     access-control: 0.0.0.0/0 allow
     access-control: ::/0 allow
+    # Shuffling all source ports takes most of the start-up time.
+    outgoing-port-avoid: 0-59999
     do-ip4: {yes_no[0]}
     do-ip6: {yes_no[1]}
     username: ""

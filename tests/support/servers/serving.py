@@ -1,5 +1,6 @@
 """A real `rrdns serve`, and SMTP nodes for it to watch."""
 
+import os
 import subprocess
 import urllib.request
 from collections.abc import Iterator, Mapping, Sequence
@@ -69,16 +70,25 @@ def serving(
         yield server
 
 
+def run(
+    command: Sequence[str], env: Mapping[str, str] | None = None
+) -> subprocess.CompletedProcess[str]:
+    """Run a command line, in a fork if possible, and wait for it to exit."""
+    with TemporaryFile("w+") as output, TemporaryFile("w+") as errors:
+        running = forked(command, output, errors, env)
+        if running is None:
+            environment = {**os.environ, **(env or {})}
+            return subprocess.run(
+                command, capture_output=True, text=True, timeout=200, check=False, env=environment
+            )
+        status = running.wait(200)
+        printed = [file.seek(0) or file.read() for file in (output, errors)]
+    return subprocess.CompletedProcess(command, status, *printed)
+
+
 def rrdns(*words: str, prefix: Sequence[str] = ()) -> subprocess.CompletedProcess[str]:
     """Run `rrdns` with the given arguments, and wait for it to exit."""
-    command = [*prefix, *RRDNS, *words]
-    with TemporaryFile("w+") as output, TemporaryFile("w+") as errors:
-        running = forked(command, output, errors)
-        if running is None:
-            return subprocess.run(command, capture_output=True, text=True, timeout=100, check=False)
-        status = running.wait(100)
-        told = [file.seek(0) or file.read() for file in (output, errors)]
-    return subprocess.CompletedProcess(command, status, *told)
+    return run([*prefix, *RRDNS, *words])
 
 
 def complaints(done: subprocess.CompletedProcess[str]) -> list[str]:

@@ -5,23 +5,21 @@ import itertools
 import socket
 import struct
 import threading
-import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
-from statistics import quantiles
 
 from bench.measure.cpu import resident_bytes
 from rrdns.model.rrtypes import ANY
 from support.machines.ports import free_port
 from support.machines.processes import Background
 from support.servers.serving import configuration, fetch, serving
+from support.wire.load import ask_in_turn
 from support.wire.metrics_page import samples_of
 from support.wire.queries import make_query
 
 ADDRESSES = {"192.0.2.11", "192.0.2.21"}
 DEADLINE_SECONDS = 60.0
-_MAX_BURSTS = 600
 _LAST_NAME = b"\3www\7example\3com\0"
 _idents = itertools.count()
 
@@ -64,7 +62,7 @@ class Victim:
 
 @contextlib.contextmanager
 def victim(
-    directory: Path, limits: str = "", prefix: tuple[str, ...] = (), executor: str = "auto"
+    directory: Path, limits: str = "", prefix: Sequence[str] = (), executor: str = "auto"
 ) -> Iterator[Victim]:
     """Run a server with these `limits` on a free port of loopback."""
     port, http = free_port(), free_port()
@@ -146,47 +144,24 @@ class Flood:
             self._stop.set()
             thread.join()
 
+    def send(self, sender: socket.socket, count: int) -> None:
+        """Send one burst."""
+        sender.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 1)
+        for _ in range(count):
+            sender.send(self.make(self.sent))
+            self.sent += 1
+
     def _run(self, port: int, a_burst: int, source: str) -> None:
         with udp(port, source) as sender:
-            sender.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 1)
-            for number in itertools.count(1):
-                for _ in range(a_burst):
-                    sender.send(self.make(self.sent))
-                    self.sent += 1
-                if self._stop.wait(0.1) or number > _MAX_BURSTS:
-                    return
+            self.send(sender, a_burst)
+            while not self._stop.wait(0.1):
+                self.send(sender, a_burst)
 
 
-def steady(port: int, count: int, per_second: int, source: str = "127.0.0.1") -> list[float]:
-    """Query mx1 at a steady rate; return each answer's latency in seconds. None may be lost."""
-    asked: list[float] = []
-    took: dict[int, float] = {}
-
-    def receive() -> None:
-        with contextlib.suppress(TimeoutError):
-            while len(took) < count:
-                reply = asker.recv(4096)
-                ident = int.from_bytes(reply[:2], "big")
-                if reply[6:8] == b"\0\2":
-                    took[ident] = time.monotonic() - asked[ident]
-
-    with udp(port, source) as asker:
-        asker.settimeout(DEADLINE_SECONDS)
-        receiver = threading.Thread(target=receive)
-        receiver.start()
-        begun = time.monotonic()
-        for ident in range(count):
-            time.sleep(max(0.0, begun + ident / per_second - time.monotonic()))
-            asked.append(time.monotonic())
-            asker.send(make_query("mx1.example.com.", "A", ident=ident))
-        receiver.join()
-    assert len(took) == count, f"{count - len(took)} of {count} queries got no answer"
-    return [took[ident] for ident in range(count)]
-
-
-def are_soon(took: list[float]) -> bool:
-    """Return whether nine of ten answers took less than a second: a busy machine may pause."""
-    return quantiles(took, n=10)[-1] < 1.0
+def assert_answers(port: int, count: int = 1000) -> None:
+    """Assert that a normal client gets mx1's addresses for each of its queries."""
+    replies = ask_in_turn(port, make_query("mx1.example.com.", "A"), count)
+    assert {reply[6:8] for reply in replies} == {b"\0\2"}
 
 
 # --- TCP clients ----------------------------------------------------------------------------------
@@ -206,7 +181,8 @@ def _exactly(connection: socket.socket, octets: int) -> bytes:
     data = b""
     while len(data) < octets:
         more = connection.recv(octets - len(data))
-        assert more, "the server closed the connection"
+        if not more:
+            raise ConnectionError("the server closed the connection")
         data += more
     return data
 

@@ -36,20 +36,6 @@ class AnswersSeen:
         """Return the addresses of the latest answers."""
         return self._present[0] | self._present[1]
 
-    def gone_after(self, address: str, since: float) -> float | None:
-        """Return the seconds from `since` until the address disappeared; None if it did not."""
-        return self._after(address, since, False)
-
-    def back_after(self, address: str, since: float) -> float | None:
-        """Return the seconds from `since` until the address returned; None if it did not."""
-        return self._after(address, since, True)
-
-    def _after(self, address: str, since: float, present: bool) -> float | None:
-        for at, now in self.changes.get(address, []):
-            if now is present and at >= since:
-                return at - since
-        return None
-
     def ask_until(self, stop: threading.Event, ask: Callable[[bytes], bytes | None]) -> None:
         """Query A and AAAA repeatedly until `stop` is set."""
         while not stop.wait(self._pause_seconds):
@@ -63,10 +49,10 @@ class AnswersSeen:
                     continue
                 self._note(index, frozenset(addresses(reply)), time.monotonic())
 
-    def _note(self, index: int, found: frozenset[str], at: float) -> None:
-        for address in found ^ self._present[index]:
-            self.changes.setdefault(address, []).append((at, address in found))
-        self._present[index] = found
+    def _note(self, index: int, answered: frozenset[str], at: float) -> None:
+        for address in answered ^ self._present[index]:
+            self.changes.setdefault(address, []).append((at, address in answered))
+        self._present[index] = answered
 
 
 def addresses(reply: bytes) -> Iterator[str]:
@@ -93,7 +79,7 @@ def watching(
     stop = threading.Event()
     with inside.open_socket() as asker:
         asker.connect((server, 53))
-        asker.settimeout(1)
+        asker.settimeout(60)
 
         def ask(query: bytes) -> bytes | None:
             asker.send(query)

@@ -1,14 +1,17 @@
 """Queries a server with dig, as an operator would."""
 
 import re
+import socket
 import subprocess
 from collections.abc import Sequence
 from dataclasses import dataclass
 
 import dns.exception
+import dns.flags
 import dns.message
 import dns.query
 
+from support.machines.netns import Namespace
 from support.machines.programs import require_program
 
 _DEADLINE_SECONDS = 30
@@ -31,7 +34,7 @@ class Reply:
 
 
 class Dig:
-    """Queries one server with dig; `prefix` goes before the command (`ip netns exec ...`)."""
+    """Queries one server with dig; `prefix` is the `command()` of a namespace to ask from."""
 
     def __init__(self, address: str, port: int = 53, prefix: Sequence[str] = ()) -> None:
         self.address = address
@@ -57,18 +60,44 @@ class Dig:
         assert done.returncode == 0 or not check, done.stdout + done.stderr
         return parse(done.stdout)
 
-    def addresses(self, name: str, rrtype: str = "A") -> set[str]:
-        """Return a name's current addresses, without dig if possible, since tests poll this."""
-        if self.prefix:
-            return set(self(name, rrtype).values)
+    def repeat(self, count: int, *words: str) -> list[Reply]:
+        """Ask `count` times with one run of dig; each query has its own socket."""
+        options = [word for word in words if word.startswith("+")]
+        question = [word for word in words if word not in options]
+        _, *texts = self(*options, *question * count).text.split(";; Got answer:")
+        assert len(texts) == count
+        return [parse(text) for text in texts]
+
+    def message(self, name: str, rrtype: str = "A") -> dns.message.Message:
+        """Ask over UDP, and over TCP if the reply is truncated, without the cost of running dig."""
         query = dns.message.make_query(name, rrtype, use_edns=True)
         try:
-            reply, _ = dns.query.udp_with_fallback(
-                query, self.address, _DEADLINE_SECONDS, self.port
-            )
+            with self._socket(socket.SOCK_DGRAM) as udp:
+                reply = dns.query.udp(query, self.address, _DEADLINE_SECONDS, self.port, sock=udp)
+            if reply.flags & dns.flags.TC:
+                with self._socket(socket.SOCK_STREAM) as tcp:
+                    reply = dns.query.tcp(query, self.address, _DEADLINE_SECONDS, sock=tcp)
         except (OSError, dns.exception.DNSException) as error:
             raise AssertionError(f"{name} {rrtype}: {error}") from None
-        return {str(rdata) for rrset in reply.answer for rdata in rrset}
+        return reply
+
+    def addresses(self, name: str, rrtype: str = "A") -> set[str]:
+        """Return a name's current addresses, without dig, since tests poll this."""
+        return {str(rdata) for rrset in self.message(name, rrtype).answer for rdata in rrset}
+
+    def _socket(self, kind: socket.SocketKind) -> socket.socket:
+        family = socket.AF_INET6 if ":" in self.address else socket.AF_INET
+        if self.prefix:
+            sock = Namespace(self.prefix[-1]).open_socket(family, kind)
+        else:
+            sock = socket.socket(family, kind)
+        try:
+            sock.connect((self.address, self.port))
+        except OSError:
+            sock.close()
+            raise
+        sock.setblocking(False)
+        return sock
 
 
 def parse(text: str) -> Reply:
