@@ -4,10 +4,12 @@ import os
 import select
 import signal
 import subprocess
+from multiprocessing.connection import Connection
 from pathlib import Path
 
 import pytest
 from support.machines.programs import require_program
+from support.waiting import wait_until
 
 from bench import __main__ as program
 from bench.measure import isolation
@@ -33,17 +35,25 @@ def test_a_crash_is_reported() -> None:
         isolated(lambda: os._exit(3), 60)
 
 
-@pytest.mark.slow
-def test_a_hung_scenario_is_killed_with_its_servers(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_hung_scenario_is_killed_with_its_servers(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr(isolation, "_CLEANUP_SECONDS", 0.1)
     reader, writer = os.pipe()
+    marker, poll = tmp_path / "started", Connection.poll
 
     def hang() -> None:
         signal.signal(signal.SIGTERM, signal.SIG_IGN)
-        subprocess.run(["sleep", "600"], stdout=writer, start_new_session=True, check=False)
+        server = ["sh", "-c", 'touch "$0"; exec sleep 600', marker]
+        subprocess.run(server, stdout=writer, start_new_session=True, check=False)
 
-    with pytest.raises(ScenarioError, match="timed out after 2 s"):
-        isolated(hang, 2)
+    def once_started(connection, seconds):
+        wait_until(marker.exists, 60, "the scenario has started its server")
+        return poll(connection, seconds)
+
+    monkeypatch.setattr(Connection, "poll", once_started)
+    with pytest.raises(ScenarioError, match=r"timed out after 0\.1 s"):
+        isolated(hang, 0.1)
     os.close(writer)
     # The pipe reaches end of file only when both the scenario and its child are gone.
     with os.fdopen(reader, "rb") as pipe:

@@ -23,7 +23,7 @@ def test_a_missing_program_fails_under_ci(monkeypatch: pytest.MonkeyPatch) -> No
 
 def test_waiting_returns_the_awaited_result() -> None:
     values = iter([0, 0, 7])
-    assert wait_until(lambda: next(values), 5, "a seven", pause_seconds=0) == 7
+    assert wait_until(lambda: next(values), 60, "a seven", pause_seconds=0) == 7
     with pytest.raises(AssertionError, match=r"a miracle: not within 0.01 s \(last: 0\)"):
         wait_until(lambda: 0, 0.01, "a miracle", pause_seconds=0)
 

@@ -18,6 +18,7 @@ from rrdns.cli import cli
 # machine they would expire, so the tests extend them; a test of such a limit sets its own.
 TIME_LIMITS = {
     "cli.client": ["STATUS_TIMEOUT_SECONDS"],
+    "cli.status": ["CHECK_SECONDS"],
     "config.files.reading": ["_SECONDS"],
     "dns.client.direct": ["_TIMEOUT_SECONDS"],
     "dns.client.resolver": ["_TIMEOUT_SECONDS", "_SERVER_TIMEOUT_SECONDS"],

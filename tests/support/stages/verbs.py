@@ -35,6 +35,8 @@ domains:
   - {profile: other, names: [bücher.test]}
 """
 
+# Keys of `health` for a command that must get a reply from a node.
+LONG_TIMEOUTS = "connect_timeout: 30s, banner_timeout: 30s, command_timeout: 30s"
 NODE_ADDRESSES = ("127.0.3.1", "127.0.4.1")
 
 Rrdns = Callable[..., Result]

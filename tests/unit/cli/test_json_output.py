@@ -3,7 +3,7 @@
 import json
 
 import pytest
-from support.stages.verbs import CONFIGURATION, NODE_ADDRESSES
+from support.stages.verbs import CONFIGURATION, LONG_TIMEOUTS, NODE_ADDRESSES
 
 DOMAINS = "/api/v1/domains"
 
@@ -128,7 +128,7 @@ def test_explain_offline(run):
 
 def test_probe_and_tlsa(run, config_path, smtp_node):
     config_path.write_text(
-        f"health: {{port: {smtp_node.port}, check: ehlo}}\n"
+        f"health: {{port: {smtp_node.port}, check: ehlo, {LONG_TIMEOUTS}}}\n"
         f"nodes: {{a: {{primary: {NODE_ADDRESSES[0]}}}}}\n"
         f"zones: {{example.com: {{hosts: {{mx1: {{role: primary, tlsa: 3 1 1 {'ab' * 32}}}}}}}}}\n"
     )

@@ -7,7 +7,7 @@ from support.machines.ports import free_port
 from support.smtp.peers import peer_in_a_thread, script
 from support.smtp.tls import EXPIRED, NAME, context, issued, secured, trusted
 from support.smtp.zoo import MX
-from support.stages.verbs import NODE_ADDRESSES, Rrdns, SmtpNode
+from support.stages.verbs import LONG_TIMEOUTS, NODE_ADDRESSES, Rrdns, SmtpNode
 
 
 @pytest.fixture
@@ -23,7 +23,7 @@ def watched(config_path: Path, smtp_node: SmtpNode) -> SmtpNode:
     text = text.replace("primary: 192.0.2.21", "primary: 127.0.3.9")
     text = text.replace("secondary: 192.0.2.22", "secondary: 127.0.3.1")
     text = text.replace("mx2: {role: secondary}", f"mx2: {{addresses: [{secondary}]}}")
-    config_path.write_text(f"health: {{port: {smtp_node.port}}}\n{text}")
+    config_path.write_text(f"health: {{port: {smtp_node.port}, {LONG_TIMEOUTS}}}\n{text}")
     return smtp_node
 
 
@@ -91,7 +91,7 @@ def test_tls_is_shown(
 ) -> None:
     monkeypatch.setenv("SSL_CERT_FILE", trusted(tmp_path))
     with peer_in_a_thread(secured()) as port:
-        health = f"health: {{check: starttls, verify: true, port: {port}}}\n"
+        health = f"health: {{check: starttls, verify: true, port: {port}, {LONG_TIMEOUTS}}}\n"
         text = config_path.read_text().replace("192.0.2.11", "127.0.0.1")
         config_path.write_text(health + text)
         result = rrdns("probe", "127.0.0.1")
@@ -115,7 +115,7 @@ def test_a_certificate_that_expired_is_reported(
     monkeypatch.setenv("SSL_CERT_FILE", trusted(tmp_path))
     expired = issued(NAME, not_after=EXPIRED)
     with peer_in_a_thread(secured(lambda: context(expired))) as port:
-        health = f"health: {{check: starttls, verify: true, port: {port}}}\n"
+        health = f"health: {{check: starttls, verify: true, port: {port}, {LONG_TIMEOUTS}}}\n"
         config_path.write_text(health + config_path.read_text())
         result = rrdns("probe", "127.0.0.1")
     assert result.exit_code == 1
@@ -126,7 +126,9 @@ def test_a_certificate_that_expired_is_reported(
 
 def test_a_recipient_is_checked(rrdns: Rrdns, config_path: Path) -> None:
     with peer_in_a_thread(script(b"220 a\r\n", MX, MX, b"550 who\r\n", MX, b"221 bye\r\n")) as port:
-        health = f"health: {{check: rcpt, recipient: a@customer.test, port: {port}}}\n"
+        health = (
+            f"health: {{check: rcpt, recipient: a@customer.test, port: {port}, {LONG_TIMEOUTS}}}\n"
+        )
         config_path.write_text(health + config_path.read_text())
         result = rrdns("probe", "127.0.0.1")
     assert result.exit_code == 1

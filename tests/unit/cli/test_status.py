@@ -9,6 +9,7 @@ from support.stages.control_stub import ControlStub
 from support.stages.verbs import Rrdns
 
 from rrdns.cli import client, status
+from rrdns.cli.status import CHECK_SECONDS
 
 STATUS = {
     "generation": 1,
@@ -57,7 +58,7 @@ def test_a_wrong_option_of_a_check_is_no_trouble_of_the_server(rrdns: Rrdns) -> 
 def test_a_check_ends_before_its_agent_gives_up(
     rrdns: Rrdns, config_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    assert status.CHECK_SECONDS < 10
+    assert CHECK_SECONDS < 10
     monkeypatch.setattr(status, "CHECK_SECONDS", 0.05)
     with socket.socket(socket.AF_UNIX) as silent:
         silent.bind(str(config_path.parent / "control.sock"))

@@ -14,7 +14,10 @@ from support.waiting import wait_until
 
 def _listens(address: str, port: int) -> bool:
     try:
-        socket.create_connection((address, port), 5).close()
+        socket.create_connection((address, port), 60).close()
+    except ConnectionResetError:
+        # The node closed its socket while this connection was waiting to be accepted.
+        return True
     except ConnectionRefusedError:
         return False
     return True
@@ -36,7 +39,7 @@ def test_it_speaks_smtp_and_takes_no_mail(smtp_node: SmtpNode, address: str) -> 
 
 def test_signals_stop_it_and_start_it_again(smtp_node: SmtpNode) -> None:
     process, port = smtp_node
-    with socket.create_connection((NODE_ADDRESSES[0], port), 5) as talk:
+    with socket.create_connection((NODE_ADDRESSES[0], port), 60) as talk:
         talk.recv(100)
         process.send_signal(signal.SIGUSR1)
         for address in NODE_ADDRESSES:
@@ -49,7 +52,7 @@ def test_signals_stop_it_and_start_it_again(smtp_node: SmtpNode) -> None:
 
 
 def _final_reply(port: int, body: str) -> int:
-    with smtplib.SMTP(NODE_ADDRESSES[0], port, "test", timeout=20) as client:
+    with smtplib.SMTP(NODE_ADDRESSES[0], port, "test", timeout=60) as client:
         try:
             client.sendmail("", ["probe@customer.test"], f"Subject: test\n\n{body}\n")
         except smtplib.SMTPResponseException as refusal:
@@ -63,7 +66,7 @@ def test_signals_break_and_repair_its_filter(smtp_node: SmtpNode) -> None:
     assert (_final_reply(port, "hello"), _final_reply(port, spam)) == (250, 554)
     for number, code in ((signal.SIGALRM, 451), (signal.SIGURG, 250), (signal.SIGUSR2, 554)):
         process.send_signal(number)
-        wait_until(lambda code=code: _final_reply(port, spam) == code, 20, f"reply {code}")
+        wait_until(lambda code=code: _final_reply(port, spam) == code, 60, f"reply {code}")
 
 
 def test_it_ends_with_its_standard_input(smtp_node: SmtpNode) -> None:
@@ -78,7 +81,7 @@ def test_a_busy_port_is_reported_in_one_line() -> None:
     with socket.create_server((NODE_ADDRESSES[0], free_port(NODE_ADDRESSES[0]))) as owner:
         port = owner.getsockname()[1]
         with start_node("server1", str(port), *NODE_ADDRESSES) as process:
-            output, _ = process.communicate(timeout=20)
+            output, _ = process.communicate(timeout=60)
             assert process.returncode == 1
     assert "address already in use" in output.lower()
     assert len(output.splitlines()) == 1

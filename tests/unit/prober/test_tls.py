@@ -24,6 +24,7 @@ from support.smtp.tls import (
     trusted,
     until_go,
 )
+from support.stages.clocks import in_idle_time
 from support.waiting import until
 
 from rrdns.model.targets import Check, ProbeResult, Reason, Target
@@ -112,9 +113,9 @@ async def test_an_unneeded_certificate_does_not_count(tmp_path: Path, verify: bo
     )
 
     def make() -> ssl.SSLContext:
-        made = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-        made.load_cert_chain(chain)
-        return made
+        server_context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        server_context.load_cert_chain(chain)
+        return server_context
 
     result, _ = await ask(secured(make), verify=verify)
     assert result.tls is not None
@@ -125,9 +126,9 @@ async def test_an_unneeded_certificate_does_not_count(tmp_path: Path, verify: bo
 async def test_old_ciphers_do_for_a_sender_that_verifies_nothing(cipher: str) -> None:
     def make() -> ssl.SSLContext:
         certificate = authority().issue_cert(NAME, key_type=trustme.KeyType.RSA)
-        made = context(certificate, version=ssl.TLSVersion.TLSv1_2)
-        made.set_ciphers(f"{cipher}:@SECLEVEL=0")
-        return made
+        server_context = context(certificate, version=ssl.TLSVersion.TLSv1_2)
+        server_context.set_ciphers(f"{cipher}:@SECLEVEL=0")
+        return server_context
 
     assert (await ask(secured(make)))[0].ok
 
@@ -170,9 +171,9 @@ async def asked_names(name: str | None) -> list[str | None]:
     asked: list[str | None] = []
 
     def make() -> ssl.SSLContext:
-        made = context()
-        made.sni_callback = lambda _, server_name, __: asked.append(server_name)
-        return made
+        server_context = context()
+        server_context.sni_callback = lambda _, server_name, __: asked.append(server_name)
+        return server_context
 
     result, _ = await ask(secured(make), name=name)
     assert result.ok
@@ -239,6 +240,7 @@ async def test_a_missing_trust_store_trusts_no_certificate(monkeypatch: pytest.M
     assert (await ask(secured()))[0].ok
 
 
+@in_idle_time
 async def test_tls_ends_with_close_notify() -> None:
     said: list[bytes] = []
 

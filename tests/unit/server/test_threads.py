@@ -1,6 +1,7 @@
 """The thread that runs a compiled loop; `test_native_udp.py` tests the loop itself."""
 
 import threading
+import time
 
 import pytest
 
@@ -12,10 +13,11 @@ def test_reports_how_long_it_waited_for_a_core_while_it_lives() -> None:
     over = threading.Event()
     thread = LoopThread("test", over.wait)  # type: ignore[arg-type]
     assert thread.waited_seconds is None
+    began = time.monotonic()
     thread.start()
     waited = thread.waited_seconds
     assert waited is not None
-    assert 0 <= waited < 20
+    assert 0 <= waited <= time.monotonic() - began
     over.set()
     thread.end()
     assert thread.waited_seconds is None

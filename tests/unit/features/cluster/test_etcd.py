@@ -9,6 +9,11 @@ from rrdns.features.cluster.etcd import EtcdError, Item, connect
 from rrdns.features.cluster.model import EtcdSettings
 
 
+@pytest.fixture(autouse=True)
+def _long_deadline(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("rrdns.features.cluster.etcd.DEADLINE_SECONDS", 60.0)
+
+
 @pytest.fixture(scope="module")
 def etcd(tmp_path_factory: pytest.TempPathFactory) -> Iterator[EtcdServer]:
     server = EtcdServer(tmp_path_factory.mktemp("etcd"))

@@ -13,7 +13,7 @@ import pytest
 from support.servers.etcd import EtcdServer
 from support.waiting import until
 
-from rrdns.features.cluster.etcd import Etcd, EtcdError, connect
+from rrdns.features.cluster.etcd import DEADLINE_SECONDS, Etcd, EtcdError, connect
 from rrdns.features.cluster.keys import Member, write_member
 from rrdns.features.cluster.membership import Membership
 from rrdns.features.cluster.model import ClusterSettings, EtcdSettings
@@ -45,6 +45,11 @@ class Heard:
         self.orders.append(record)
 
 
+@pytest.fixture(autouse=True)
+def _long_deadline(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("rrdns.features.cluster.etcd.DEADLINE_SECONDS", 60.0)
+
+
 @pytest.fixture(scope="module")
 def etcd(tmp_path_factory: pytest.TempPathFactory) -> Iterator[EtcdServer]:
     server = EtcdServer(tmp_path_factory.mktemp("etcd"))
@@ -52,10 +57,10 @@ def etcd(tmp_path_factory: pytest.TempPathFactory) -> Iterator[EtcdServer]:
         yield server
 
 
-def _settings(etcd: EtcdServer, prefix: str) -> ClusterSettings:
+def _settings(etcd: EtcdServer, prefix: str, lease_seconds: int = 600) -> ClusterSettings:
     # The first endpoint is unreachable, so the member has to move on to the second.
     endpoints = ("http://127.0.0.1:1", etcd.endpoint)
-    return ClusterSettings(EtcdSettings(endpoints), prefix=prefix, lease_seconds=2)
+    return ClusterSettings(EtcdSettings(endpoints), prefix=prefix, lease_seconds=lease_seconds)
 
 
 @asynccontextmanager
@@ -103,7 +108,7 @@ async def test_votes_wakes_and_overrides_reach_the_others(etcd: EtcdServer) -> N
 async def test_votes_count_while_a_member_connects_again(
     etcd: EtcdServer, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    settings = replace(_settings(etcd, "/again"), lease_seconds=60)
+    settings = _settings(etcd, "/again")
     seen = []
     async with member(settings, "ns1") as (one, _), member(settings, "ns2") as (two, heard):
         one.cast({TARGET: Verdict.DOWN, OTHER: Verdict.UP})
@@ -121,7 +126,7 @@ async def test_votes_count_while_a_member_connects_again(
 @pytest.mark.slow
 async def test_overrides_without_etcd_are_passed_on_later(etcd: EtcdServer, tmp_path: Path) -> None:
     server = EtcdServer(tmp_path)
-    async with member(_settings(server, "/two"), "ns1") as (one, _):
+    async with member(_settings(server, "/two", lease_seconds=2), "ns1") as (one, _):
         assert await one.share({PLACE: DOWN}, 30.0) is not None
         await until(lambda: one.alone, "ns1 is alone")
         with server.running():
@@ -168,7 +173,7 @@ async def test_a_full_etcd_leaves_a_server_alone_until_it_takes_writes(
 ) -> None:
     server = EtcdServer(tmp_path, f"--quota-backend-bytes={1 << 20}")
     with server.running():
-        async with member(_settings(server, "/full"), "ns1") as (one, _):
+        async with member(_settings(server, "/full", lease_seconds=2), "ns1") as (one, _):
             await until(lambda: one.connected, "ns1 is connected")
             with pytest.raises(AssertionError, match="database space exceeded"):
                 await asyncio.to_thread(_fill, server)
@@ -187,7 +192,7 @@ async def test_a_full_etcd_leaves_a_server_alone_until_it_takes_writes(
 async def test_two_servers_with_one_name_are_reported(
     etcd: EtcdServer, caplog: pytest.LogCaptureFixture
 ) -> None:
-    settings = _settings(etcd, "/three")
+    settings = _settings(etcd, "/three", lease_seconds=2)
     async with member(settings, "ns1") as (one, _), member(settings, "ns1") as (two, _):
         await until(lambda: one.name_taken and two.name_taken, "both notice")
     assert "event=cluster_name_taken name=ns1" in caplog.text
@@ -218,7 +223,8 @@ async def test_nonsense_below_the_prefix_is_ignored(etcd: EtcdServer) -> None:
 
 
 @pytest.mark.slow
-async def test_an_override_passes_an_etcd_that_answers_two_seconds_late(etcd: EtcdServer) -> None:
+async def test_an_override_passes_an_etcd_that_answers_two_seconds_late(etcd, monkeypatch):
+    monkeypatch.setattr("rrdns.features.cluster.etcd.DEADLINE_SECONDS", DEADLINE_SECONDS)
     delay, loop, transports = 0.0, asyncio.get_running_loop(), []
 
     class Upstream(asyncio.Protocol):
@@ -262,10 +268,9 @@ def guarded(tmp_path_factory: pytest.TempPathFactory) -> Iterator[EtcdServer]:
 
 @pytest.mark.slow
 async def test_a_password_works_before_and_after_etcd_requires_it(
-    guarded: EtcdServer, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    guarded: EtcdServer, tmp_path: Path
 ) -> None:
     """Enable authentication as docs/cluster.md describes; an expired token needs no reconnect."""
-    monkeypatch.setattr("rrdns.features.cluster.etcd.DEADLINE_SECONDS", 60.0)
     (tmp_path / "password").write_text("secret\n")
     settings = EtcdSettings(
         (guarded.endpoint,), username="rrdns", password_file=f"{tmp_path}/password"

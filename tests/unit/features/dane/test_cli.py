@@ -6,7 +6,7 @@ from types import SimpleNamespace
 import pytest
 from support.smtp.peers import peer_in_a_thread
 from support.smtp.tls import NAME, issued, secured
-from support.stages.verbs import Rrdns
+from support.stages.verbs import LONG_TIMEOUTS, Rrdns
 
 OTHER = "3 1 1 " + "ab" * 32
 
@@ -14,7 +14,7 @@ OTHER = "3 1 1 " + "ab" * 32
 def configure(path: Path, port: int, records: str) -> None:
     text = path.read_text().replace("192.0.2.11", "127.0.0.1").replace("192.0.2.21", "127.0.3.9")
     text = text.replace("mx1: {", f"mx1: {{tlsa: [{records}], ", 1)
-    path.write_text(f"health: {{port: {port}, connect_timeout: 1s}}\n{text}")
+    path.write_text(f"health: {{port: {port}, {LONG_TIMEOUTS}}}\n{text}")
 
 
 @pytest.fixture

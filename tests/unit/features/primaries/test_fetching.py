@@ -6,6 +6,7 @@ from dataclasses import replace
 from threading import current_thread
 
 import pytest
+from support.waiting import until
 
 from rrdns.features.primaries.client import TransferResult
 from rrdns.features.primaries.fetching import PrimariesUnreachableError, PrimaryFetches
@@ -31,12 +32,14 @@ class Asking:
         self.held = PrimaryZone()
         self.threads: set[str] = set()
         self.running = self.most = 0
+        self.held_until_running = 1
         self.fetches = PrimaryFetches(lambda: None)
 
     async def _fetch(self, _: Name, primaries: list[Primary], *__: object) -> TransferResult:
         self.threads.add(current_thread().name)
         self.running += 1
         self.most = max(self.most, self.running)
+        await until(lambda: self.most >= self.held_until_running, "more transfers")
         await asyncio.sleep(0.01)
         self.running -= 1
         self.asked.append(primaries)
@@ -56,6 +59,7 @@ class Asking:
 
 async def test_ten_zones_are_transferred_at_once(monkeypatch: pytest.MonkeyPatch) -> None:
     asking = Asking(monkeypatch)
+    asking.held_until_running = 10
     await asyncio.gather(*(asking.ask(f"shop{number}.test") for number in range(40)))
     assert (asking.most, len(asking.asked)) == (10, 40)
     assert asking.fetches.is_free

@@ -110,20 +110,23 @@ async def test_an_invalid_transfer_changes_nothing_and_is_reported(
         "the answer does not begin with the SOA": signed([NS, eight], [eight]),
         "is of class 3, not IN": signed([*start, 'www.shop.test. 60 CH TXT "x"'], [eight]),
         "over 10 records: see transfers.max_records": signed(start, *many),
-        "the transfer took over 1 s": signed(start, None),
         "signature of the TSIG key panel": signed(start, [_www(8)], [eight], keys={1: OTHER}),
         "serial 3 is older than the local serial 7": signed([soa(3), NS], [soa(3)]),
+        "the transfer took over 1 s": signed(start, None),
     }
     async with scripted(signed([seven, NS, _www(7)], [seven])) as primary:
         _write(stage, primary, more=", key: panel")
         (stage.path.parent / "panel.key").write_text(b64encode(KEY.secret).decode())
         keys = "keys: {panel: {secret_file: panel.key}}"
-        bounds = f"transfers: {{max_records: 10, timeout: 1s, {keys}}}\n"
+        bounds = f"transfers: {{max_records: 10, timeout: 60s, {keys}}}\n"
         stage.path.write_text(stage.path.read_text() + bounds)
         async with _running(stage) as service:
             await _answers(stage, "www.shop.test.", "A", "192.0.2.7")
             for why, answers in lies.items():
                 primary.answers = answers
+                if "took over" in why:
+                    stage.path.write_text(stage.path.read_text().replace("60s", "1s"))
+                    assert not (await service.reload()).refused
                 service.features.get("primaries").notice(SHOP, b"\x7f\0\0\1")
 
                 def gets_notify(why: str = why) -> bool:
@@ -132,8 +135,8 @@ async def test_an_invalid_transfer_changes_nothing_and_is_reported(
                     return why in (state.trouble or "")
 
                 await until(gets_notify, why)
-                told = [line for line in caplog.messages if "event=zone_not_transferred" in line]
-                assert why in told[-1]
+                lines = [line for line in caplog.messages if "event=zone_not_transferred" in line]
+                assert why in lines[-1]
                 assert await _ask(stage, "www.shop.test.", "A") == ("NOERROR", ["192.0.2.7"])
 
 
