@@ -132,6 +132,8 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> Iterator[None]:
 def pytest_runtestloop() -> None:
     """Re-enable garbage collection, but only for objects that are created from now on."""
     gc.freeze()
+    # With the default of 700, the tests that build large structures spend much time collecting.
+    gc.set_threshold(10_000)
     gc.enable()
 
 

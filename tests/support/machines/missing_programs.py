@@ -12,9 +12,10 @@ A failure is attributed to a program that is not installed if
 
 import os
 import re
-import sys
+import subprocess
 import traceback
 from collections.abc import Iterator
+from functools import wraps
 
 import pytest
 
@@ -37,8 +38,17 @@ _command_lines: list[str] = []
 
 def pytest_configure() -> None:
     """Record the command lines that tests start."""
+    # An audit hook would see them too, but it slows down every `id()`, `open()` and import.
+    start = subprocess.Popen.__init__
+
+    @wraps(start)
+    def record_and_start(process: subprocess.Popen, args, *others, **options) -> None:
+        words = [args] if isinstance(args, str | bytes | os.PathLike) else args
+        _command_lines.append(" ".join(map(os.fsdecode, words)))
+        start(process, args, *others, **options)
+
     if not is_ci():
-        sys.addaudithook(_record_command_line)
+        subprocess.Popen.__init__ = record_and_start
 
 
 @pytest.hookimpl(tryfirst=True)
@@ -60,11 +70,6 @@ def pytest_runtest_makereport(item: pytest.Item, call: pytest.CallInfo) -> Itera
             place = (str(item.path), (item.location[1] or 0) + 1, not_installed(program))
             report.longrepr = place if report.skipped else None
     return report
-
-
-def _record_command_line(event: str, arguments: tuple) -> None:
-    if event == "subprocess.Popen":
-        _command_lines.append(" ".join(map(os.fsdecode, arguments[1])))
 
 
 def _missing_program(failure: BaseException, output: str) -> str | None:

@@ -70,6 +70,8 @@ def test_free_pages_between_used_blocks_go_back() -> None:
 def test_garbage_collection_is_deferred_during_startup() -> None:
     with uncollected():
         assert not gc.isenabled()
+        survivor = []
     assert gc.isenabled()
     assert gc.get_freeze_count() > 0
-    gc.unfreeze()
+    # Frozen objects are in no generation.
+    assert not any(each is survivor for each in gc.get_objects())
