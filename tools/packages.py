@@ -121,7 +121,9 @@ def _imports(node: ast.AST, *, is_type_only: bool) -> Iterator[Import]:
         case ast.If(test=ast.Name(id="TYPE_CHECKING")):
             is_type_only = True
     for child in ast.iter_child_nodes(node):
-        yield from _imports(child, is_type_only=is_type_only)
+        # Most nodes are expressions, which cannot contain an import.
+        if not isinstance(child, ast.expr):
+            yield from _imports(child, is_type_only=is_type_only)
 
 
 def with_parts(text: str, parts: Mapping[str, str]) -> str:

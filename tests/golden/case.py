@@ -76,12 +76,12 @@ class Case:
 
     def sent(self, unix_now: int) -> bytes:
         """Return the packet with its cookie placeholders replaced by cookies for `unix_now`."""
-        found = self.packet
+        packet = self.packet
         for words, (secret, age_seconds, client) in _MADE.items():
-            if words in found:
-                made = server_cookie(CLIENT_COOKIE, client, unix_now - age_seconds, secret)
-                found = found.replace(words, made)
-        return found
+            if words in packet:
+                cookie = server_cookie(CLIENT_COOKIE, client, unix_now - age_seconds, secret)
+                packet = packet.replace(words, cookie)
+        return packet
 
 
 @cache
@@ -92,8 +92,8 @@ def lines(text: str) -> tuple[Line, ...]:
 
 def _line(text: str) -> Line:
     owner, ttl, rrtype, rdata = text.split(None, 3)
-    found = dns.rdata.from_text(dns.rdataclass.IN, dns.rdatatype.from_text(rrtype), rdata)
-    return owner, int(ttl), rrtype, found.to_text()
+    record = dns.rdata.from_text(dns.rdataclass.IN, dns.rdatatype.from_text(rrtype), rdata)
+    return owner, int(ttl), rrtype, record.to_text()
 
 
 def _section(rrsets: list[dns.rrset.RRset]) -> tuple[Line, ...]:
@@ -123,7 +123,7 @@ def check(case: Case, reply: bytes | None, *, tcp: bool, unix_now: int) -> None:
     assert reply is not None
     truncated = case.truncated and not tcp
     _check_header(case, reply, truncated)
-    message = dns.message.from_wire(reply, one_rr_per_rrset=False)
+    message = _parsed(reply)
     assert dns.rcode.to_text(message.rcode()) == case.rcode
     said = tuple(_section(part) for part in (message.answer, message.authority, message.additional))
     wanted = (case.answer, case.authority, case.additional)
@@ -135,6 +135,12 @@ def check(case: Case, reply: bytes | None, *, tcp: bool, unix_now: int) -> None:
     _check_opt(case, message, tcp=tcp, unix_now=unix_now)
     if not tcp:
         assert len(reply) <= _limit(case)
+
+
+@cache
+def _parsed(reply: bytes) -> dns.message.Message:
+    """Parse a reply once; most are the same for both transports and executors."""
+    return dns.message.from_wire(reply, one_rr_per_rrset=False)
 
 
 def _check_header(case: Case, reply: bytes, truncated: bool) -> None:
@@ -170,19 +176,19 @@ def _check_opt(case: Case, message: dns.message.Message, *, tcp: bool, unix_now:
     wanted = dict(case.options) | (dict(case.tcp_options) if tcp else {})
     if ede is not None:
         wanted[15] = ede.to_bytes(2, "big")
-    found = [(int(option.otype), option.to_wire() or b"") for option in message.options]
-    assert [code for code, _ in found] == sorted(wanted)
-    for code, data in found:
+    options = [(int(option.otype), option.to_wire() or b"") for option in message.options]
+    assert [code for code, _ in options] == sorted(wanted)
+    for code, data in options:
         if code == COOKIE:
             _check_cookie(data, wanted[code], case.sent(unix_now), unix_now)
         else:
             assert data == wanted[code]
 
 
-def _check_cookie(found: bytes, wanted: bytes, sent: bytes, unix_now: int) -> None:
-    assert found[:8] == CLIENT_COOKIE
-    assert is_valid(found, CLIENT, unix_now, [_SIGNS])
-    assert (found in sent) == (wanted == RETURNED)
+def _check_cookie(cookie: bytes, wanted: bytes, sent: bytes, unix_now: int) -> None:
+    assert cookie[:8] == CLIENT_COOKIE
+    assert is_valid(cookie, CLIENT, unix_now, [_SIGNS])
+    assert (cookie in sent) == (wanted == RETURNED)
 
 
 def _limit(case: Case) -> int:

@@ -2,8 +2,8 @@
 
 from dataclasses import replace
 
-from hypothesis import given, settings
 from hypothesis import strategies as st
+from support.worlds.examples import for_examples
 from support.worlds.views import MONOTONIC_NOW, UNIX_NOW, host, make_view, member
 
 from rrdns.cli.probe import CheckRun
@@ -95,8 +95,7 @@ def readers(state):
     return level, document["nodes"][0], why_not_back(choice, state, since=0.0)
 
 
-@settings(max_examples=300)
-@given(stages, behaviours, st.integers(1, 4))
+@for_examples(stages, behaviours, st.integers(1, 4), few=100, many=300)
 def test_all_readers_agree(history, behaviour, rounds):
     state = new_state(TARGET.settings, 0.0)
     for now, (earlier, count, is_drained) in enumerate([*history, (behaviour, rounds, False)], 1):

@@ -23,7 +23,7 @@ from support.stages.executors import require_native
 from support.waiting import until
 from support.worlds.tables import TCP4, TCP6, usual
 
-_, SNAPSHOT, _ = usual()
+_, SNAPSHOT, _TABLE = usual()
 MX1 = from_text("mx1.example.com.")
 DEADLINE_SECONDS = 60.0
 STRANGERS = Limits(exempt=())
@@ -80,8 +80,12 @@ async def serving(
     snapshot: Snapshot = SNAPSHOT,
     address: str = "127.0.0.1",
     threads: int = 2,
+    table: Table | None = None,
 ) -> AsyncIterator[Stage]:
-    server = make_server(kind, limits, compile_table(snapshot, 1), threads)
+    """Serve `snapshot`, or a `table` that is already compiled."""
+    if table is None:
+        table = _TABLE if snapshot is SNAPSHOT else compile_table(snapshot, 1)
+    server = make_server(kind, limits, table, threads)
     listener = socket.create_server(
         (address, free_port(address)), family=socket.AF_INET6 if ":" in address else socket.AF_INET
     )

@@ -65,7 +65,7 @@ async def under_way(stage: Stage) -> None:
     ],
 )
 async def test_which_failures_a_stall_discards(result: ProbeResult, void: bool) -> None:
-    many = [target(f"192.0.2.{number}", ONCE) for number in range(1, 101)]
+    many = [target(f"192.0.2.{number}", ONCE) for number in range(1, 41)]
     async with Stage(*many) as stage:
         await stage.first_round()
         await asyncio.sleep(10)

@@ -4,6 +4,7 @@ import asyncio
 import logging
 import socket
 import time
+from functools import cache
 
 import dns.edns
 import dns.message
@@ -22,9 +23,16 @@ from rrdns.model.names import from_text
 from rrdns.model.settings import Limits
 from rrdns.server import tcp as tcp_module
 from rrdns.server import tcp_transfers as transfers_module
+from rrdns.table.compiler import compile_table
+from rrdns.table.table import Table
 
 TEXTS = 25_000
 BIG = transferable(big_snapshot(TEXTS))
+
+
+@cache
+def big_table() -> Table:
+    return compile_table(BIG, 1)
 
 
 async def received(reader: asyncio.StreamReader, query: dns.message.Message) -> bool:
@@ -49,7 +57,7 @@ async def begun(
 
 
 async def test_a_large_zone_arrives_whole_and_signed(kind: str) -> None:
-    async with serving(kind, snapshot=BIG) as stage:
+    async with serving(kind, table=big_table()) as stage:
         query = signed("example.com", "AXFR")
         reader = await begun(stage, query)
         assert await received(reader, query)
@@ -57,7 +65,7 @@ async def test_a_large_zone_arrives_whole_and_signed(kind: str) -> None:
 
 
 async def test_answers_do_not_wait_for_transfers(kind: str) -> None:
-    async with serving(kind, snapshot=BIG) as stage:
+    async with serving(kind, table=big_table()) as stage:
         query = signed("example.com", "AXFR")
         readers = [await begun(stage, query, receive_bytes=4096) for _ in range(20)]
         reader, writer = await stage.connect()
@@ -119,7 +127,7 @@ async def test_an_oversized_message_aborts_its_transfer(caplog: pytest.LogCaptur
 
 
 async def test_a_snapshot_stays_as_it_was_when_the_transfer_began() -> None:
-    async with serving(snapshot=BIG) as stage:
+    async with serving(table=big_table()) as stage:
         query = signed("example.com", "AXFR")
         reader = await begun(stage, query, receive_bytes=4096)
         await until(lambda: stage.server.transfers._open, "the transfer to begin")
@@ -132,7 +140,7 @@ async def test_who_takes_nothing_is_cut_and_who_reads_slowly_is_not(
     kind: str, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
     monkeypatch.setattr(tcp_module, "_SWEEP_SECONDS", 0.05)
-    async with serving(kind, snapshot=BIG) as stage:
+    async with serving(kind, table=big_table()) as stage:
         slow = signed("example.com", "AXFR")
         reader = await begun(stage, slow, receive_bytes=4096)
         _, writer = await stage.connect(receive_bytes=4096)
@@ -176,7 +184,7 @@ async def test_too_many_transfers_of_one_client_must_wait(
     kind: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(transfers_module, "MAX_PER_CLIENT", 2)
-    async with serving(kind, snapshot=BIG) as stage:
+    async with serving(kind, table=big_table()) as stage:
         query = signed("example.com", "AXFR")
         for _ in range(2):
             await begun(stage, query, receive_bytes=4096)
@@ -191,7 +199,7 @@ async def test_too_many_transfers_of_one_client_must_wait(
 async def test_a_fault_of_ours_ends_one_transfer(
     monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
-    async with serving(snapshot=BIG) as stage:
+    async with serving(table=big_table()) as stage:
         reader, _ = await stage.connect()
         (connection,) = await opened(stage, 1)
 
@@ -207,7 +215,7 @@ async def test_a_fault_of_ours_ends_one_transfer(
 
 async def test_refusals_are_logged_with_a_rate_limit(caplog: pytest.LogCaptureFixture) -> None:
     caplog.set_level(logging.WARNING)
-    async with serving(snapshot=BIG) as stage:
+    async with serving(table=big_table()) as stage:
         reader, writer = await stage.connect()
         for _ in range(30):
             writer.write(framed(dns.message.make_query("example.com", "AXFR").to_wire()))

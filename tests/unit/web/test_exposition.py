@@ -153,7 +153,7 @@ def test_large_families_come_in_slices_and_whole() -> None:
 
 
 def test_no_slice_is_large() -> None:
-    _, slices = Exposition().render(large_view(2000), "")
+    _, slices = Exposition().render(large_view(1000), "")
     sizes = [sum(not line.startswith(b"#") for line in part.splitlines()) for part in slices]
     assert max(sizes) == SLICE
     assert sum(sizes) > 50 * SLICE

@@ -54,6 +54,7 @@ async def world(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> AsyncIterato
         for patched in (parents, module, signing):
             monkeypatch.setattr(patched, "time", SimpleNamespace(time=lambda: staged.now))
         monkeypatch.setattr(signing, "_RETRY_SECONDS", 0.01)
+        monkeypatch.setattr(signing, "_CLOCK_SECONDS", 0.1)
         monkeypatch.setattr(parents, "_FAST_POLL_SECONDS", 0.01)
         monkeypatch.setattr(parents, "_COUNT_SECONDS", 0.01)
         monkeypatch.setattr(parents, "DnsClient", Parent)

@@ -25,6 +25,11 @@ ZONE = (
 SERVERS = ("--nameserver=a.example.com=198.51.100.53", "--nameserver=b.example.com=203.0.113.53")
 
 
+@pytest.fixture(autouse=True)
+def unpaced_queries(monkeypatch):
+    monkeypatch.setattr("rrdns.features.delegation.zone_servers._QUERIES_PER_SECOND", 10_000)
+
+
 @pytest.fixture
 def path(tmp_path):
     return tmp_path / "rrdns.yaml"
