@@ -1,7 +1,7 @@
 """Fixtures of the unit tests: commands, a service, and the loops of a server."""
 
 from collections.abc import AsyncIterator, Iterator
-from importlib import import_module
+from importlib.util import find_spec
 from pathlib import Path
 
 import pytest
@@ -33,6 +33,7 @@ TIME_LIMITS = {
     "features.peers.rotation": ["_QUERY_SECONDS", "_SAMPLING_SECONDS"],
     "features.peers.service": ["_OVERRIDE_SECONDS", "_SAMPLING_SECONDS"],
     "features.primaries.client": ["_CONNECT_SECONDS", "_SILENCE_SECONDS"],
+    "features.primaries.fetching": ["_AWAY_SECONDS"],
     "process.log_writer": ["_FLUSH_SECONDS"],
     "server.native_tcp": ["CLOSE_SECONDS"],
     "server.native_udp": ["_DRAIN_SECONDS"],
@@ -49,24 +50,20 @@ TIME_LIMITS = {
     "service.web_backend": ["_SECONDS", "_HEALTH_SECONDS"],
     "web.connections": ["_CLOSE_SECONDS"],
 }
-_LIMITS = [
-    (import_module(f"rrdns.{module}"), name)
-    for module, names in TIME_LIMITS.items()
-    for name in names
-]
 
 
-@pytest.fixture(autouse=True)
-def long_time_limits(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Keep the machine's speed from deciding what a query, a read or a start has finished."""
-    for module, name in _LIMITS:
-        monkeypatch.setattr(module, name, 60.0)
-
-
-@pytest.fixture(autouse=True)
-def no_other_servers(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Keep a command that misses its server from querying every other server on the machine."""
-    monkeypatch.setattr("rrdns.cli.client.control_sockets", lambda: iter(()))
+@pytest.fixture(scope="module", autouse=True)
+def isolation_from_the_machine() -> Iterator[None]:
+    """Keep the machine's speed, and other servers that run on it, from deciding a result."""
+    with pytest.MonkeyPatch.context() as patch:
+        for module, names in TIME_LIMITS.items():
+            if module.startswith("server.native_") and find_spec("rrdns.server._loop") is None:
+                continue
+            for name in names:
+                patch.setattr(f"rrdns.{module}.{name}", 60.0)
+        # A command that misses its server would query every other server on the machine.
+        patch.setattr("rrdns.cli.client.control_sockets", lambda: iter(()))
+        yield
 
 
 @pytest.fixture

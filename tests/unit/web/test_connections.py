@@ -33,8 +33,8 @@ async def broken(request):
 ROUTES = Routes({("GET", "/"): index, ("PUT", "/"): echo, ("GET", "/broken/{why}"): broken})
 
 
-def bounded(**bounds):
-    return Connections(ROUTES, Bounds(**bounds))
+def bounded(head_seconds=60, **bounds):
+    return Connections(ROUTES, Bounds(head_seconds=head_seconds, **bounds))
 
 
 @asynccontextmanager

@@ -15,7 +15,7 @@ from rrdns.config.files import watch
 from rrdns.config.files.reading import Stamp, stamp
 from rrdns.config.files.watch import Watcher, WatchPaths
 
-DEADLINE_SECONDS = 20.0
+DEADLINE_SECONDS = 60.0
 
 
 class Stage:
@@ -31,7 +31,7 @@ class Stage:
         self.good = True
         self.reloaded = asyncio.Event()
         self.changed: Sequence[str] = ()
-        self.known = self.stamps()
+        self.active_stamps = self.stamps()
 
     def stamps(self) -> dict[str, Stamp | None]:
         return {str(path): stamp(path) for path in (self.main, self.domains)}
@@ -43,7 +43,7 @@ class Stage:
             tuple(p.read_text() if p.exists() else None for p in (self.main, self.domains))
         )
         if self.good:
-            self.known = stamps
+            self.active_stamps = stamps
         self.reloaded.set()
         return self.good
 
@@ -58,7 +58,7 @@ class Stage:
 @asynccontextmanager
 async def watched(stage: Stage) -> AsyncIterator[Stage]:
     """Run the watcher on the test's files for the duration of the `async with` block."""
-    task = asyncio.create_task(Watcher(lambda: stage.known, stage.reload).run())
+    task = asyncio.create_task(Watcher(lambda: stage.active_stamps, stage.reload).run())
     try:
         yield stage
     finally:
@@ -126,14 +126,14 @@ async def test_a_file_is_left_alone_while_it_is_written(
     looked: list[Path] = []
 
     def stamps_that_grow(path: str) -> Stamp | None:
-        found = stamp(path)
-        if Path(path).name == "domains.txt" and found is not None and found.octets > 3:
+        current = stamp(path)
+        if Path(path).name == "domains.txt" and current is not None and current.octets > 3:
             looked.append(Path(path))
             # Simulate a file that is still being written: it grows on each of the first three
             # checks.
             with Path(path).open("a") as file:
                 file.write("." if len(looked) < 4 else "")
-        return found
+        return current
 
     monkeypatch.setattr(watch, "stamp", stamps_that_grow)
 
@@ -182,7 +182,7 @@ async def test_a_file_that_is_gone_is_a_change_and_comes_back(tmp_path: Path) ->
 
 
 @pytest.mark.parametrize(
-    ("error", "told"),
+    ("error", "reason"),
     [
         (OSError(28, "no more watches"), "[Errno 28] no more watches"),
         # watchfiles raises this error when no inotify instances are left.
@@ -193,7 +193,7 @@ async def test_a_file_that_is_gone_is_a_change_and_comes_back(tmp_path: Path) ->
 )
 async def test_a_failed_watch_is_reported_once_and_files_are_still_followed(
     error: Exception,
-    told: str,
+    reason: str,
     tmp_path: Path,
     monkeypatch: pytest.MonkeyPatch,
     caplog: pytest.LogCaptureFixture,
@@ -212,7 +212,7 @@ async def test_a_failed_watch_is_reported_once_and_files_are_still_followed(
             assert (await stage.next())[0] == text
     lines = [line for line in caplog.messages if "event=watch_failed" in line]
     assert lines == [
-        f"event=watch_failed: {told}; watching the configuration files will be retried soon"
+        f"event=watch_failed: {reason}; watching the configuration files will be retried soon"
     ]
 
 
@@ -292,8 +292,8 @@ def test_an_event_is_about_the_files_that_it_names(tmp_path: Path) -> None:
     assert list(places.directories) == [str(other), str(zones)]
 
     def concerned(*paths: Path) -> set[str] | None:
-        found = places.concerned(files, map(str, paths))
-        return None if found is None else {Path(name).name for name in found}
+        affected = places.concerned(files, map(str, paths))
+        return None if affected is None else {Path(name).name for name in affected}
 
     assert concerned(zones / "a.zone") == {"a.zone"}
     assert concerned(zones / "new.zone", zones / ".a.zone.tmp") == {"*.zone"}

@@ -93,12 +93,11 @@ async def test_a_zone_follows_its_primary(stage: Stage) -> None:
 
 
 async def test_an_invalid_transfer_changes_nothing_and_is_reported(
-    stage: Stage, caplog: pytest.LogCaptureFixture
+    stage: Stage, caplog: pytest.LogCaptureFixture, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    # Use a short RETRY: on a busy machine, a transfer may time out before it reaches the invalid
-    # data.
-    timers = "3600 1 86400"
-    seven, eight = soa(7, timers), soa(8, timers)
+    # After this time, an older serial would be accepted as the restart of a zone.
+    monkeypatch.setattr("rrdns.features.primaries.zone_state.RESTART_SECONDS", 3600)
+    seven, eight = soa(7), soa(8)
     start = [eight, NS]
     many = [[f"h{number}.shop.test. 60 IN A 192.0.2.1"] for number in range(20)]
     lies = {
@@ -123,10 +122,10 @@ async def test_an_invalid_transfer_changes_nothing_and_is_reported(
         async with _running(stage) as service:
             await _answers(stage, "www.shop.test.", "A", "192.0.2.7")
             for why, answers in lies.items():
-                primary.answers = answers
                 if "took over" in why:
                     stage.path.write_text(stage.path.read_text().replace("60s", "1s"))
                     assert not (await service.reload()).refused
+                primary.answers = answers
                 service.features.get("primaries").notice(SHOP, b"\x7f\0\0\1")
 
                 def gets_notify(why: str = why) -> bool:
