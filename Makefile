@@ -14,7 +14,7 @@ BUILT := --quiet --disable-pip-version-check --no-build-isolation --no-deps --no
 
 # `make test ARGS=tests/e2e` runs only those tests, slow ones too, without the coverage requirement.
 ARGS ?=
-# The number of parallel tests. It exceeds the number of cores, because many tests wait for servers.
+# The number of pytest workers. It exceeds the number of cores, because many tests wait for servers.
 JOBS ?= $(shell expr 3 \* $$(nproc))
 # Measuring coverage slows the tests down, so only `make test-all` does it by default.
 COVERAGE ?= $(if $(filter test-all,$(MAKECMDGOALS)),1)
@@ -49,11 +49,13 @@ help: ## show this list
 
 setup: $(STAMP) ## install rrdns and its development tools into .venv
 
-$(RUNS): requirements/run.txt requirements/build.txt pyproject.toml setup.py $(NATIVE)
+# pip and the build tools start several times, so let them cache their bytecode.
+$(RUNS) $(STAMP): export PYTHONDONTWRITEBYTECODE :=
+$(RUNS): $(addprefix requirements/,pip.txt build.txt run.txt) pyproject.toml setup.py $(NATIVE)
 	@echo "Setting up .venv, which takes up to a minute:"
 	@echo "- a Python environment"
 	@$(PYTHON) -m venv .venv
-	@$(BIN)/pip $(LOCKED) --no-compile -r requirements/build.txt
+	@$(BIN)/pip $(LOCKED) --no-compile -r requirements/pip.txt -r requirements/build.txt
 	@$(MAKE) --no-print-directory --jobs=2 _libraries _editable WITH_TOOLS=$(WITH_TOOLS)
 	@$(BIN)/rrdns --version
 	@touch $@
@@ -70,7 +72,9 @@ _libraries:
 _editable:
 	@echo "- rrdns itself, with its C extensions if there is a C compiler"
 	@# Debug information takes a third of the compiler's time; RRDNS_NATIVE_FLAGS=-g adds it.
-	@RRDNS_NATIVE_FLAGS="-g0 $$RRDNS_NATIVE_FLAGS" $(BIN)/pip install $(BUILT) --editable .
+	@# setuptools words a general remark about editable installs as a warning.
+	@RRDNS_NATIVE_FLAGS="-g0 $$RRDNS_NATIVE_FLAGS" PYTHONWARNINGS="ignore:Editable installation" \
+	  $(BIN)/pip install $(BUILT) --editable .
 
 $(STAMP): WITH_TOOLS := 1
 $(STAMP): $(RUNS) requirements/everything.txt

@@ -15,6 +15,7 @@ from pathlib import Path
 from typing import ClassVar
 
 from setuptools import Extension, setup
+from setuptools.command.build_ext import build_ext
 from setuptools.command.build_py import build_py
 from setuptools.command.sdist import sdist
 
@@ -26,10 +27,11 @@ from rrdns.process.version import version  # noqa: E402
 
 # No CPU-specific compiler flags, so that a wheel runs on any machine of its architecture.
 _FLAGS = ["-O3", "-Wno-unused-function"]
+# The largest comes first, so that a parallel build does not wait for it at the end.
 _SOURCES = {
+    "rrdns.executor._native": "rrdns/executor/_native.pyx",
     "rrdns.model._domain_loops": "rrdns/model/_domain_loops.pyx",
     "rrdns.features.whole_zones._fast_reader": "rrdns/features/whole_zones/_fast_reader.pyx",
-    "rrdns.executor._native": "rrdns/executor/_native.pyx",
     "rrdns.server._loop": "rrdns/server/_loop.pyx",
     "rrdns.server._tcp": "rrdns/server/_tcp.pyx",
 }
@@ -76,6 +78,19 @@ def extensions(environment: Mapping[str, str]) -> list[Extension]:
     ]
 
 
+class ParallelBuild(build_ext):
+    """Compiles the extensions on all cores."""
+
+    def build_extensions(self) -> None:
+        """Translate all extensions to C first, so that the threads only wait for the compiler."""
+        from Cython.Build import cythonize
+
+        directives = CythonExtension.cython_directives
+        cythonize(self.extensions, build_dir=self.build_temp, compiler_directives=directives)
+        self.parallel = self.parallel or True
+        super().build_extensions()
+
+
 def stamp(directory: str) -> None:
     """Write the version of this build into a copy of the package."""
     path = Path(directory, "rrdns", "__init__.py")
@@ -108,5 +123,5 @@ if __name__ == "__main__":
     setup(
         version=version(ROOT),
         ext_modules=extensions(os.environ),
-        cmdclass={"build_py": StampedBuild, "sdist": StampedSource},
+        cmdclass={"build_ext": ParallelBuild, "build_py": StampedBuild, "sdist": StampedSource},
     )

@@ -23,13 +23,13 @@ def test_a_changed_extension_source_is_rebuilt(
     require_program: Callable[[str], str],
 ) -> None:
     database = make(require_program, "--question", "--print-data-base", "setup")
-    (needed,) = re.findall(r"^\.venv/\.runs: (.*)$", database, re.MULTILINE)
+    (needed,) = re.findall(r"^\.venv/\.runs: ([^=\n]*)$", database, re.MULTILINE)
     sources = [
         path.relative_to(ROOT)
         for kind in ("pyx", "pxd", "pxi")
         for path in (ROOT / "rrdns").rglob(f"*.{kind}")
     ]
-    locks = {"requirements/run.txt", "requirements/build.txt"}
+    locks = {"requirements/run.txt", "requirements/build.txt", "requirements/pip.txt"}
     assert {"pyproject.toml", "setup.py", *locks, *map(str, sources)} == set(needed.split())
 
 
