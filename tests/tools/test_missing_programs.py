@@ -130,6 +130,19 @@ def test_the_skips_of_all_runs_are_added_up(
     assert run_tests.run_quick("2", with_coverage=True) == run_tests.Result(status=1, skipped=7)
 
 
+def test_each_run_has_its_own_status_and_its_output_in_order(
+    capfd: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch, tmp_path: Path
+) -> None:
+    monkeypatch.setenv("PYTEST_DISABLE_PLUGIN_AUTOLOAD", "1")
+    monkeypatch.chdir(tmp_path)
+    Path("test_first.py").write_text("import pytest\ndef test(): pytest.skip()\n")
+    Path("test_second.py").write_text("def test(): assert False\n")
+    results = run_tests.run_pytest(["test_first.py"], ["test_second.py"])
+    assert results == [run_tests.Result(0, skipped=1), run_tests.Result(1, skipped=0)]
+    output = capfd.readouterr().out
+    assert output.index("1 skipped") < output.index("test_second.py") < output.index("1 failed")
+
+
 def test_ci_uses_the_same_install_command() -> None:
     assert os.access(ROOT / run_tests.INSTALL_COMMAND, os.X_OK)
     assert run_tests.INSTALL_COMMAND in (ROOT / ".ci/run").read_text().split()

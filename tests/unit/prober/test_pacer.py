@@ -105,7 +105,6 @@ async def test_no_target_starves_while_others_flap() -> None:
         assert max(flaps) <= 3 * min(steady)
 
 
-@pytest.mark.slow
 async def test_starts_spread_over_the_interval(monkeypatch: pytest.MonkeyPatch) -> None:
     """Jitter moves starts to free time slots, however bunched they are at first."""
     # Turn off the batching of starts, so that 150 targets have to spread out as thousands would.

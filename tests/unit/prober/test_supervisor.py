@@ -116,7 +116,6 @@ async def test_its_troubles_and_its_log_are_reported(caplog: pytest.LogCaptureFi
     checks._process.channel.close()
 
 
-@pytest.mark.slow
 async def test_a_silent_checker_is_replaced(
     peers: Peers, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:

@@ -70,7 +70,6 @@ async def test_all_connections_share_a_turn_s_misses(
 
 
 @pytest.mark.parametrize("rrtype", ["A", ANY], ids=["hit", "miss"])
-@pytest.mark.slow
 async def test_clients_do_not_wait_for_the_misses_of_others(rrtype: str | int) -> None:
     flooding, each = 10, 500
 
