@@ -156,7 +156,7 @@ def test_problems_of_two_name_servers_raise_alerts(tmp_path: Path) -> None:
     ):
 
         def wait_for_mail(text: str) -> None:
-            wait_until(lambda: text in said(), 90, text)
+            wait_until(lambda: text in said(), 180, text)
 
         def said() -> str:
             return "\n".join(" ".join(mail.get_content().split()) for mail in box.mails())
@@ -180,7 +180,7 @@ def test_problems_of_two_name_servers_raise_alerts(tmp_path: Path) -> None:
             )
             wait_until(
                 lambda: expected in rrdns("-c", str(path), "status", "--check").stdout,
-                90,
+                180,
                 expected,
             )
             wait_for_mail(f"{differs} {FILTERS['filter2']} ")

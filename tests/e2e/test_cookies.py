@@ -148,7 +148,12 @@ def test_our_cookie_is_valid_to_them(servers: Servers, peer: str, family: str) -
 def test_their_cookie_is_valid_to_us_and_comes_back(
     servers: Servers, peer: str, family: str
 ) -> None:
-    theirs = servers.cookie(peer, family)
+    def distinct_cookie() -> str | None:
+        # We round timestamps down to the minute, so at a full minute we would issue the same one.
+        cookie = servers.cookie(peer, family)
+        return cookie if int(cookie[24:32], 16) % 60 else None
+
+    theirs = wait_until(distinct_cookie, 60, "a cookie that differs from ours")
     assert servers.cookie("rrdns", family, f"+cookie={theirs}") == theirs
     forged = theirs[:-1] + format(int(theirs[-1], 16) ^ 1, "x")
     renewed = servers.cookie("rrdns", family, f"+cookie={forged}")

@@ -40,10 +40,10 @@ int clock_gettime(clockid_t clock, struct timespec *now) {
 }
 
 int gettimeofday(struct timeval *restrict now, void *restrict zone) {
-    struct timespec found;
-    clock_gettime(CLOCK_REALTIME, &found);
-    now->tv_sec = found.tv_sec;
-    now->tv_usec = found.tv_nsec / 1000;
+    struct timespec shifted;
+    clock_gettime(CLOCK_REALTIME, &shifted);
+    now->tv_sec = shifted.tv_sec;
+    now->tv_usec = shifted.tv_nsec / 1000;
     return 0;
 }
 
@@ -62,8 +62,11 @@ int pthread_cond_timedwait(pthread_cond_t *condition, pthread_mutex_t *lock,
         dlsym(RTLD_NEXT, "pthread_cond_timedwait");
     struct timespec end;
     syscall(SYS_clock_gettime, CLOCK_REALTIME, &end);
-    if (until->tv_sec < end.tv_sec / 2 || until->tv_sec <= end.tv_sec + ahead())
+    if (until->tv_sec < end.tv_sec / 2)
         return real(condition, lock, until);
+    struct timespec unshifted = {until->tv_sec - ahead(), until->tv_nsec};
+    if (unshifted.tv_sec <= end.tv_sec)
+        return real(condition, lock, &unshifted);
     end.tv_sec += 1;
     int done = real(condition, lock, &end);
     return done == ETIMEDOUT ? 0 : done;
