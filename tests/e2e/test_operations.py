@@ -7,6 +7,7 @@ from pathlib import Path
 
 from support.machines.ports import free_port
 from support.machines.processes import background
+from support.servers.control import Control
 from support.servers.serving import RRDNS, fetch, rrdns, serving
 from support.waiting import wait_until
 from support.wire.asking import Dig
@@ -73,11 +74,14 @@ def test_a_reload_of_100000_domains_delays_no_answer(path: Path, port: int, tmp_
         with domains.open("w") as pipe:
             pipe.write(names)
             pipe.flush()
-            # ANY has no precompiled answer, so it needs the server's main thread.
+            # ANY has no precompiled answer, so it needs the Python responder.
             for query in (*queries, make_query("mx1.example.com.", ANY)):
                 assert {rcode(reply) for reply in ask_in_turn(port, query, 250)} == {NOERROR}
             assert dig("www.customer99999.test", "A").status == "NXDOMAIN"
             assert dig("another.test", "MX").status == "REFUSED"
+            # Overrides are published by the main thread, as are the results of health checks.
+            assert Control(tmp_path / "control.sock").put("server1", "down")["changed"]
+            assert dig.addresses("mx1.example.com") == {"192.0.2.21"}
             pipe.write("another.test\n")
         wait_until(lambda: dig.addresses("another.test", "MX"), 60, "the new domain is answered")
 
