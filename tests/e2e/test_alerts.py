@@ -122,7 +122,8 @@ def test_problems_of_two_name_servers_raise_alerts(tmp_path: Path) -> None:
     """
     require_program("nft")
     ours, theirs = "10.25.1.1", "10.25.1.2"
-    health = f"{HEALTH}, banner_timeout: 1s, command_timeout: 500ms"
+    # The verdicts of a TCP check expire soon, and a node that is short of CPU time still passes it.
+    health = f"{HEALTH}, check: tcp"
     apex = from_text("example.com.")
     commands = []
     for address, algorithm in ((ours, ECDSAP256SHA256), (theirs, ED25519)):
