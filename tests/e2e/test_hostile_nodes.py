@@ -47,5 +47,6 @@ def test_an_expensive_handshake_is_refused(tmp_path: Path, port: int) -> None:
             wait_until(
                 lambda: dig.addresses("mx1.example.com") == {NODES["server1"]}, 40, "another one's"
             )
-        probed = rrdns("-c", str(path), "probe", "hostile")
+            # Without its server, the command would query every other one on the machine.
+            probed = rrdns("-c", str(path), "probe", "hostile")
         assert (probed.returncode, "handshake" in probed.stdout.lower()) == (1, True), probed.stdout
