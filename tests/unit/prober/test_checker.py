@@ -5,14 +5,17 @@ import itertools
 import logging
 import socket
 from collections.abc import Iterator
+from functools import partial
 
 import pytest
+from support.stages.clocks import in_idle_time
 from support.stages.service import Peers
 from support.waiting import until
 
 from rrdns.model.targets import ProbeSettings, Target, Verdict
 from rrdns.prober.checker import Checker
 from rrdns.prober.messages import Channel, Report, Watch
+from rrdns.prober.scheduler import Scheduler
 
 
 @pytest.fixture(autouse=True)
@@ -61,7 +64,8 @@ async def test_it_checks_reports_changes_and_ends_with_the_server() -> None:
     peers.close()
 
 
-async def test_isolated_failures_reach_flap_damping():
+@in_idle_time
+async def test_isolated_failures_reach_flap_damping(monkeypatch):
     """Every fourth connection is closed at once, so the node never fails twice in a row."""
     connections = itertools.count(1)
 
@@ -79,8 +83,10 @@ async def test_isolated_failures_reach_flap_damping():
     def take(report):
         states.extend(report.states.values())
 
-    ours, checker = Channel(take, lambda: None), Checker()
     loop = asyncio.get_running_loop()
+    # The failures must fall into a window of 25 intervals.
+    monkeypatch.setattr("rrdns.prober.checker.Scheduler", partial(Scheduler, clock=loop.time))
+    ours, checker = Channel(take, lambda: None), Checker()
     for end, sock in zip((ours, checker.channel), socket.socketpair(), strict=True):
         await loop.create_unix_connection(lambda end=end: end, sock=sock)
     work = asyncio.create_task(checker.work())

@@ -9,6 +9,7 @@ import pytest
 from aiosmtpd.handlers import Sink
 from aiosmtpd.smtp import SMTP
 from support.smtp.peers import GOOD, PATIENT, outcome, peer, probe_peer, script, target
+from support.stages.clocks import in_idle_time
 
 from rrdns.model.targets import Reason
 from rrdns.prober.helo_name import full_host_name, is_full_name
@@ -58,6 +59,7 @@ async def test_no_descriptor_left_is_a_local_error(monkeypatch: pytest.MonkeyPat
     assert outcome(result) == (Reason.LOCAL, "connect", None, "Too many open files")
 
 
+@in_idle_time
 async def test_the_transcript() -> None:
     _, transcript = await probe_peer(script(*GOOD))
     assert [line[1:] for line in transcript[1:]] == [

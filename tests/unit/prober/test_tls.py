@@ -53,6 +53,7 @@ async def ask(
     return result, [f"{line.direction} {line.text}" for line in lines]
 
 
+@in_idle_time
 async def test_the_session_of_a_good_peer() -> None:
     result, transcript = await ask(secured(lambda: context(version=ssl.TLSVersion.TLSv1_3)))
     assert outcome(result) == (Reason.OK, None, 250, "inside")

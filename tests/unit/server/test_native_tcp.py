@@ -27,7 +27,8 @@ from rrdns.model.rrtypes import ANY, NOERROR
 from rrdns.model.settings import Limits
 
 
-async def test_a_client_that_never_reads_is_not_read_and_cut() -> None:
+async def test_a_client_that_never_reads_is_not_read_and_cut(monkeypatch) -> None:
+    monkeypatch.setattr("rrdns.server.tcp._SWEEP_SECONDS", 1.0)
     limits = Limits(exempt=(), tcp_idle_timeout_seconds=0.5)
     async with serving("native", limits, big_snapshot(200)) as stage:
         _, writer = await stage.connect(receive_bytes=4096)

@@ -26,7 +26,8 @@ from rrdns.server.tcp_fairness import MISSES_AT_ONCE, Turns
 
 
 @in_idle_time
-async def test_a_client_that_never_reads_is_bounded_and_cut() -> None:
+async def test_a_client_that_never_reads_is_bounded_and_cut(monkeypatch) -> None:
+    monkeypatch.setattr(tcp_module, "_SWEEP_SECONDS", 0.05)
     limits = Limits(exempt=(), tcp_idle_timeout_seconds=0.3)
     async with serving(limits=limits, snapshot=big_snapshot(200)) as stage:
         _, writer = await stage.connect(receive_bytes=4096)

@@ -37,8 +37,8 @@ async def test_a_drain_and_a_forgotten_reload_are_reported(
     stage: Stage, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(others, "_CONFIRM_SECONDS", 0.02)
-    monkeypatch.setattr(others, "_AGAIN_SECONDS", 0.05)
     # Only an override or a reload starts another comparison.
+    monkeypatch.setattr(others, "_AGAIN_SECONDS", 3600)
     monkeypatch.setattr(others, "_ROUND_SECONDS", 3600)
     stage.write(ONE, TWO, check="none")
     async with answering(make_snapshot(load(stage.path).config, {})) as other:
