@@ -179,7 +179,14 @@ async def test_a_full_etcd_leaves_a_server_alone_until_it_takes_writes(
                 await asyncio.to_thread(_fill, server)
             one.cast({TARGET: Verdict.DOWN})
             await until(lambda: one.alone, "ns1 is alone")
-            assert "space exceeded" in (await one.share({PLACE: DOWN}, 0.1) or "")
+
+            async def is_refused_as_full() -> bool:
+                error = await one.share({PLACE: DOWN}, 0.1)
+                assert error is not None
+                return "space exceeded" in error
+
+            # The member's lease may have expired first.
+            await until(is_refused_as_full, "the reason")
             header = json.loads(server.ctl("get", "/other", "--write-out=json"))["header"]
             server.ctl("compact", str(header["revision"]))
             server.ctl("defrag")
