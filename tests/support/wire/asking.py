@@ -34,7 +34,7 @@ class Reply:
 
 
 class Dig:
-    """Queries one server with dig; `prefix` is the `command()` of a namespace to ask from."""
+    """Queries one server with dig; `prefix` goes before the command (`ip netns exec ...`)."""
 
     def __init__(self, address: str, port: int = 53, prefix: Sequence[str] = ()) -> None:
         self.address = address
@@ -82,7 +82,9 @@ class Dig:
         return reply
 
     def addresses(self, name: str, rrtype: str = "A") -> set[str]:
-        """Return a name's current addresses, without dig, since tests poll this."""
+        """Return a name's current addresses, without dig if possible, since tests poll this."""
+        if self.prefix and self.prefix != Namespace(self.prefix[-1]).command():
+            return set(self(name, rrtype).values)
         return {str(rdata) for rrset in self.message(name, rrtype).answer for rdata in rrset}
 
     def _socket(self, kind: socket.SocketKind) -> socket.socket:
