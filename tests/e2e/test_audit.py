@@ -85,7 +85,6 @@ def test_the_status_says_how_it_ended(internet: AuditedInternet, tmp_path: Path)
     assert nobody.stderr.startswith("the resolver 10.54.0.8:53 does not answer: ")
 
 
-@pytest.mark.slow
 def test_an_interrupted_audit_keeps_its_rate_and_continues(
     internet: AuditedInternet, tmp_path: Path
 ) -> None:

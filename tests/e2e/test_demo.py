@@ -12,6 +12,7 @@ from support.machines.processes import Background
 from support.machines.programs import missing, require_program
 from support.servers.control import Control
 from support.servers.failover import assert_quick_failover
+from support.servers.serving import rrdns
 from support.waiting import wait_until
 from support.wire.asking import Dig
 
@@ -75,7 +76,6 @@ def test_stopping_a_demo_node_changes_the_answers(demo: Demo) -> None:
 
 
 @pytest.mark.parametrize(("option", "reason"), [("-ALRM", "refuses_mail"), ("-URG", "unfiltered")])
-@pytest.mark.slow
 def test_breaking_a_demo_filter_changes_the_answers(demo: Demo, option: str, reason: str) -> None:
     dig = Dig("127.0.0.1", 5300, demo.inside.command())
     node = str(demo.nodes["server1"])
@@ -93,20 +93,22 @@ def test_breaking_a_demo_filter_changes_the_answers(demo: Demo, option: str, rea
     wait_until(lambda: rotation() == everything, 60, "its return")
 
 
-@pytest.mark.slow
 def test_the_demos_configuration_serves_the_other_verbs(demo: Demo) -> None:
     match = re.search(r"-c (\S+)", demo.program.output)
     assert match is not None
-    rrdns = str(ROOT / ".venv/bin/rrdns")
-    status = json.loads(demo.inside.run(rrdns, "status", "--json", "-c", match[1]))
+
+    def run(*words: str) -> str:
+        done = rrdns(*words, "-c", match[1], prefix=demo.inside.command())
+        assert done.returncode == 0, done.stderr + done.stdout
+        return done.stdout
+
+    status = json.loads(run("status", "--json"))
     assert status["ready"]
     assert {node["state"] for node in status["nodes"]} == {"up"}
-    assert "server1" in demo.inside.run(rrdns, "probe", "server1", "-c", match[1])
-    assert "customer.test" in demo.inside.run(rrdns, "records", "customer.test", "-c", match[1])
-    assert "127.0.1.1" in demo.inside.run(
-        rrdns, "explain", "--offline", "mx1.example.com", "A", "-c", match[1]
-    )
-    assert demo.inside.run(rrdns, "reload", "-c", match[1])
+    assert "server1" in run("probe", "server1")
+    assert "customer.test" in run("records", "customer.test")
+    assert "127.0.1.1" in run("explain", "--offline", "mx1.example.com", "A")
+    assert run("reload")
 
 
 def _console(text: str) -> Iterator[tuple[str, list[str]]]:

@@ -115,7 +115,6 @@ def test_its_configuration_is_sound_its_commands_work_and_nothing_of_it_stays(
     _ends_with_all(demo, signal.SIGINT)
 
 
-@pytest.mark.slow
 def test_a_closed_terminal_ends_it(demo: Demo) -> None:
     _ends_with_all(demo, signal.SIGHUP)
 
@@ -129,7 +128,6 @@ def _ends_with_all(demo: Demo, number: signal.Signals) -> None:
     assert "Traceback" not in (demo.directory / "log").read_text()
 
 
-@pytest.mark.slow
 def test_a_second_signal_does_not_cut_the_end_short(demo: Demo) -> None:
     demo.process.send_signal(signal.SIGTERM)
     wait_until(lambda: not _runs(demo.node_pids[-1]), 60, "the end has begun", pause_seconds=0.001)
@@ -145,7 +143,6 @@ def test_its_nodes_do_not_outlive_it(demo: Demo) -> None:
 
 
 @pytest.mark.parametrize("option", ["--port", "--http-port", "--smtp-port"])
-@pytest.mark.slow
 def test_a_busy_port_is_one_line(tmp_path: Path, option: str) -> None:
     options = {"--port": "0", "--http-port": "0", "--smtp-port": "0"}
     address = "127.0.1.1" if option == "--smtp-port" else "127.0.0.1"

@@ -62,7 +62,6 @@ def reborn(path: Path, panel: Control) -> Iterator[Callable[[], Background]]:
 
 
 @pytest.mark.timeout(900)
-@pytest.mark.slow
 def test_kills_in_a_loop_of_adds_by_eight_clients_lose_nothing(
     panel: Control, reborn: Callable[[], Background]
 ) -> None:

@@ -89,7 +89,6 @@ def test_an_unread_log_pipe(tmp_path: Path, port: int) -> None:
         assert server.wait(30) == 0
 
 
-@pytest.mark.slow
 def test_a_state_directory_that_hangs_and_a_main_thread(
     tmp_path: Path, port: int, monkeypatch: pytest.MonkeyPatch
 ) -> None:

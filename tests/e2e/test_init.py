@@ -235,8 +235,13 @@ FAULTS = {
 }
 
 
-@pytest.mark.parametrize("code", FAULTS)
-@pytest.mark.slow
+@pytest.mark.parametrize(
+    "code",
+    [
+        code if code == "ns-missing" else pytest.param(code, marks=pytest.mark.slow)
+        for code in FAULTS
+    ],
+)
 def test_doctor_and_the_alert_name_a_broken_delegation(live, code):
     removed, added = FAULTS[code]
     expected = (MX1.rstrip("."), code)

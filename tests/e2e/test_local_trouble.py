@@ -8,7 +8,6 @@ fixed, all nodes are up again.
 import socket
 from pathlib import Path
 
-import pytest
 from support.machines.netns import Namespace, namespace
 from support.machines.programs import require_program
 from support.servers.control import Control
@@ -16,8 +15,6 @@ from support.servers.serving import configuration, serving
 from support.smtp.farm import farm
 from support.waiting import wait_until
 from support.wire.asking import Dig
-
-pytestmark = pytest.mark.slow
 
 HELD_BACK = "10.25.0.1"  # The local firewall drops packets to this address.
 PROHIBITED = "10.25.0.2"  # A local routing rule prohibits this address.

@@ -41,7 +41,6 @@ def path(tmp_path: Path, port: int) -> Path:
     return config_path
 
 
-@pytest.mark.slow
 def test_a_kill_in_the_middle_of_a_write_loses_nothing_that_was_acknowledged(
     path: Path, state: Path, port: int
 ) -> None:

@@ -136,7 +136,6 @@ def test_cut_answers_give_each_its_places(settled: tuple[Dig, Control]) -> None:
     assert Counter(place for order in orders for place in order) == {ONE: 6, TWO: 6, THREE: 6}
 
 
-@pytest.mark.slow
 def test_a_node_that_flaps_with_every_query_leaves_the_others_even(
     settled: tuple[Dig, Control],
 ) -> None:

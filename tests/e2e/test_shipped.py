@@ -104,7 +104,6 @@ def test_the_shipped_cluster_answers_and_follows_its_nodes(tmp_path: Path) -> No
         assert_quick_failover(_control(server))
 
 
-@pytest.mark.slow
 def test_adding_the_third_server_is_one_line(tmp_path: Path) -> None:
     text = SHIPPED.read_text()
     places = _places()
@@ -137,7 +136,6 @@ def test_adding_the_third_server_is_one_line(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     "name", sorted({path.name for path in SHIPPED.parent.glob("*.yaml")} - {SHIPPED.name})
 )
-@pytest.mark.slow
 def test_every_other_shipped_configuration_answers_for_all_its_hosts(
     name: str, tmp_path: Path
 ) -> None:

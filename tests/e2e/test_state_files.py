@@ -281,8 +281,10 @@ def truncate_files(state):
         os.truncate(state / name, (state / name).stat().st_size // 2)
 
 
-@pytest.mark.parametrize("accident", [replace_directory, empty_directory, truncate_files])
-@pytest.mark.slow
+@pytest.mark.parametrize(
+    "accident",
+    [replace_directory, pytest.param(empty_directory, marks=pytest.mark.slow), truncate_files],
+)
 def test_a_running_server_writes_lost_state_again(site, accident):
     with serving(site.path):
         site.fill()
@@ -319,7 +321,6 @@ def test_an_older_backup_removes_no_acknowledged_domain(filled):
         assert filled.ask("later.test", "MX")
 
 
-@pytest.mark.slow
 def test_a_missing_directory_is_reported_until_it_is_back(filled):
     with serving(filled.path):
         filled.state.rename(filled.directory / "removed")

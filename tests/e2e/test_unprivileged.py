@@ -124,7 +124,6 @@ def test_a_user_that_cannot_be_is_refused(directory: Path, user: str, said: str)
     assert len(complaints(done)) == 1
 
 
-@pytest.mark.slow
 def test_a_python_that_the_user_cannot_read_is_refused(directory: Path) -> None:
     with tempfile.TemporaryDirectory(prefix="rrdns-closed-") as closed:
         # mkdtemp creates a directory that only root can enter.
