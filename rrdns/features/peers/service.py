@@ -208,6 +208,8 @@ class PeerMonitor(Component):
             with suppress(TimeoutError):
                 async with asyncio.timeout(pause):
                     await woken.wait()
+            # The event may also have been set just as the pause expired.
+            if woken.is_set():
                 round_at = 0.0
                 # Pause between comparisons, because a script may set many overrides in quick
                 # succession.

@@ -5,9 +5,11 @@ import time
 from dataclasses import replace
 from pathlib import Path
 from types import SimpleNamespace
+from unittest.mock import AsyncMock
 
 import pytest
 from support.servers.answering import answering
+from support.stages.clocks import fast_forward
 from support.stages.service import Stage
 from support.waiting import until
 
@@ -176,3 +178,20 @@ async def test_an_override_of_a_cluster_gets_time_to_arrive(
             assert (await waiting).unlike == ()
             monkeypatch.setattr(service.features.get("peers"), "_watches", {})
             assert (await service.features.get("peers").after_override(shared)).name_servers == ()
+
+
+async def test_a_change_at_the_end_of_a_pause_is_compared_at_once(monkeypatch):
+    monkeypatch.setattr(others, "_ROUND_SECONDS", 3600.0)
+    monkeypatch.setattr(others, "_AGAIN_SECONDS", 1000.0)
+    monkeypatch.setattr(others, "_CONFIRM_SECONDS", 0.0)
+    monitor = PeerMonitor(SimpleNamespace(config=SimpleNamespace(sha256="")))
+    watch = AsyncMock(state=None, opened=())
+    polling = asyncio.create_task(monitor._poll_forever(Endpoint(ONE, 53), watch))
+    await until(lambda: watch.compare.await_count == 1)
+    before, after = (SimpleNamespace(snapshot=SimpleNamespace(overrides=each)) for each in "ab")
+    # The change and the timeout of the pause come in one iteration of the event loop.
+    asyncio.get_running_loop().call_soon(monitor._on_publish, before, after)
+    await fast_forward(1000.0)
+    await until(lambda: watch.compare.await_count + watch.check_liveness.await_count > 1)
+    polling.cancel()
+    assert watch.compare.await_count == 2
