@@ -73,7 +73,7 @@ class AcmeTexts(Component):
         rcode, loop = SERVFAIL, asyncio.get_running_loop()
         deadline = loop.time() + _REPLY_SECONDS
         try:
-            seconds = min(update.seconds or LONGEST_SECONDS, LONGEST_SECONDS)
+            seconds = update.seconds or LONGEST_SECONDS
             propagation = await self._change(update, seconds)
             # An update that a peer forwarded is not forwarded again: that peer updates the others.
             waiting = asyncio.create_task(

@@ -12,6 +12,7 @@ from typing import Final, NamedTuple
 
 from rrdns.dns.message import opt_record
 from rrdns.dns.query import HEADER_BYTES, OPCODE_UPDATE, Query, read_name
+from rrdns.features.acme.model import LONGEST_SECONDS
 from rrdns.model.names import Name
 from rrdns.model.rrtypes import CLASS_IN, CNAME, FORMERR, NOERROR, NOTAUTH, REFUSED, SOA, TXT
 from rrdns.model.zones import RRset, Zone
@@ -85,7 +86,7 @@ def read_update(packet: bytes, query: Query, zone: Zone | None) -> Update:
             return Update(FORMERR, why="the update has a malformed record")
         changes.append(Change(host, rdata, rrclass))
     options = {} if query.edns is None else query.edns.first_options
-    seconds = int.from_bytes(options.get(_PASSED_ON, b""), "big")
+    seconds = min(int.from_bytes(options.get(_PASSED_ON, b""), "big"), LONGEST_SECONDS)
     return Update(NOERROR, zone.apex, tuple(changes), seconds)
 
 

@@ -42,7 +42,7 @@ def updating(*changes):
 
 
 def test_texts_come_and_go():
-    found = read(
+    parsed = read(
         updating(
             ("add", OWNER, 60, "TXT", "one"),
             ("delete", OWNER, "TXT", "two"),
@@ -50,8 +50,8 @@ def test_texts_come_and_go():
             ("delete", OWNER),
         )
     )
-    assert (found.rcode, found.zone, found.seconds) == (NOERROR, APEX, 0)
-    assert found.changes == (
+    assert (parsed.rcode, parsed.zone, parsed.seconds) == (NOERROR, APEX, 0)
+    assert parsed.changes == (
         Change(MX1, b"\x03one", ADDED),
         Change(MX1, b"\x03two", GONE),
         Change(MX1, b"", ALL_GONE),
@@ -73,9 +73,9 @@ def test_texts_come_and_go():
     ],
 )
 def test_nothing_else_can_be_changed(change, rcode):
-    found = read(updating(change))
-    assert (found.rcode, found.changes) == (rcode, ())
-    assert found.why
+    parsed = read(updating(change))
+    assert (parsed.rcode, parsed.changes) == (rcode, ())
+    assert parsed.why
 
 
 def test_a_zone_is_one_with_hosts():
@@ -103,8 +103,13 @@ def test_a_forwarded_update_round_trips():
     query = scan(packet)
     assert query is not None
     assert query.ident == 7
-    found = read_update(packet, query, ZONE)
-    assert (found.changes, found.seconds) == (changes, 600)
+    parsed = read_update(packet, query, ZONE)
+    assert (parsed.changes, parsed.seconds) == (changes, 600)
+
+
+def test_a_forwarded_update_lasts_an_hour_at_most():
+    packet = write_update(Update(NOERROR, APEX, (Change(MX1, b"\x03one"),)), 3601, 7)
+    assert read_update(packet, scan(packet), ZONE).seconds == 3600
 
 
 def test_texts_are_added_to_the_operators_own():

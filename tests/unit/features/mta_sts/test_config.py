@@ -3,8 +3,8 @@
 import pytest
 from support.worlds.tables import configure
 
+from rrdns.config.features import lost_mta_sts_names
 from rrdns.config.files.loader import load
-from rrdns.features.mta_sts.config import lost_names
 from rrdns.features.mta_sts.model import POLICIES
 from rrdns.model.errors import ConfigError
 from rrdns.model.names import from_text
@@ -140,7 +140,11 @@ profiles:
 
 
 def warnings(old, new):
-    return list(lost_names(configure(old), configure(new)))
+    return lost_mta_sts_names(configure(old), configure(new))
+
+
+def test_a_first_policy_loses_no_names():
+    assert warnings(DELEGATED.replace("    mta_sts: {mode: enforce}\n", ""), DELEGATED) == []
 
 
 def test_the_names_survive_another_mx_order_and_get_the_new_id():
