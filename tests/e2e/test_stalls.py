@@ -16,6 +16,7 @@ from urllib.error import HTTPError
 import pytest
 from support.machines.ports import free_port
 from support.machines.processes import Background, background
+from support.servers.forking import NEW_PROCESS
 from support.servers.serving import configuration, fetch, serving
 from support.waiting import wait_until
 from support.wire.asking import Dig
@@ -138,7 +139,10 @@ def test_a_stall_blames_no_node(tmp_path: Path, port: int) -> None:
         groups = [(good, addresses(26)), (other, addresses(27))]
         write(path, port, http, groups)
         command = [sys.executable, "-c", BLOCKED, json.dumps([STALL_SECONDS, *groups])]
-        with serving(path) as server, background(command, tmp_path / "blocked.log") as blocked:
+        with (
+            serving(path, prefix=NEW_PROCESS) as server,
+            background(command, tmp_path / "blocked.log") as blocked,
+        ):
             blocked.wait_for_output("before up\n")
             wait_until(lambda: server.output.count("state=up") == 2 * HALF, 60, "all are up")
             # The stall must hit checks that are waiting for a reply and have not timed out yet.

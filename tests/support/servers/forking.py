@@ -20,6 +20,7 @@ import socket
 import subprocess
 import sys
 import threading
+from contextlib import suppress
 from functools import cache
 from pathlib import Path
 
@@ -51,6 +52,7 @@ IMPORTED = (
     "rrdns.features.peers.service",
     "rrdns.features.whole_zones.config",
     _CHECKER,
+    "rrdns.server.udp",
     "rrdns.service.service",
     "rrdns.service.web_backend",
     "rrdns.web.app",
@@ -67,10 +69,12 @@ OTHERS = {"probe", "tlsa", "--version"}
 # forks get longer ones. A test of such a limit starts a new process, with the prefix NEW_PROCESS.
 TIME_LIMITS = (
     "rrdns.config.files.reading._SECONDS",
+    "rrdns.health.watched._STARVED_SECONDS",
     "rrdns.server.native_udp._DRAIN_SECONDS",
     "rrdns.server.udp._DRAIN_SECONDS",
     "rrdns.service.checks._FIRST_ROUND_SECONDS",
     "rrdns.service.service._STOP_SECONDS",
+    "rrdns.service.web_backend._HEALTH_SECONDS",
 )
 NEW_PROCESS = ("env",)
 _STARTED_WITH = ("PYTHON", "LANG", "LC_", "LD_", "OPENSSL")
@@ -322,6 +326,10 @@ if __name__ == "__main__":
     sys.path.append(str(Path(__file__).parents[2]))
     for _name in sys.argv[2:]:
         importlib.import_module(_name)
+    if "rrdns.service.service" in sys.modules:
+        # The C extensions are optional.
+        with suppress(ImportError):
+            importlib.import_module("rrdns.server.native_udp")
     for _name in TIME_LIMITS:
         _replace(_name, 90.0)
     # A command that misses its server would query every other server on the machine.
