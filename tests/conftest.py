@@ -68,6 +68,10 @@ LONGEST = (
     "test_sources.py",
     "test_damping.py",
     "test_held_up.py",
+    "test_slow_checks.py",
+    "test_reloads_watched.py",
+    "test_lists.py",
+    "test_supervisor.py",
 )
 
 
