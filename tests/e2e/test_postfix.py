@@ -88,7 +88,8 @@ def test_postscreen(server: Postfix) -> None:
     ]
     strangers = run(*targets)
     assert [result.reason for result in strangers[:3]] == [Reason.OK] * 3
-    assert all(result.seconds["banner"] > 0.9 for result in strangers)
+    # The wait may begin before a delayed client notices that it is connected.
+    assert all(each.seconds["connect"] + each.seconds["banner"] > 0.9 for each in strangers)
     assert strangers[0].text == f"{HOST} waits to see who speaks first"
     rcpt = strangers[3]
     assert (rcpt.reason, rcpt.phase, rcpt.code) == (Reason.BUSY, "rcpt", 450)

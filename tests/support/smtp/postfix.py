@@ -40,7 +40,8 @@ smtpd_tls_security_level = may
 smtpd_tls_loglevel = 1
 smtpd_tls_chain_files = {{root}}/chain.pem
 postscreen_access_list =
-postscreen_greet_wait = 1s
+# Postfix counts whole seconds, so the real wait is between one and two.
+postscreen_greet_wait = 2s
 postscreen_greet_banner = $myhostname waits to see who speaks first
 postscreen_greet_action = enforce
 postscreen_pipelining_enable = yes
