@@ -7,7 +7,7 @@ cdef struct writer_t:
     uint32_t size
     uint32_t start      # where the records begin in the message
     uint32_t known_count
-    uint16_t known[MAX_KNOWN]
+    uint16_t name_offsets[MAX_KNOWN]
 
 
 cdef bint has_made(
@@ -116,16 +116,16 @@ cdef bint write_name(writer_t *writer, const uint8_t *name) noexcept nogil:
     cdef uint32_t index, before = writer.known_count
     while name[0]:
         for index in range(before):
-            if is_at(writer, writer.known[index], name):
+            if is_at(writer, writer.name_offsets[index], name):
                 store16(
                     writer.octets + writer.size,
-                    0xC000 | (writer.start + writer.known[index]),
+                    0xC000 | (writer.start + writer.name_offsets[index]),
                 )
                 writer.size += 2
                 return True
         if writer.known_count == MAX_KNOWN:
             return False
-        writer.known[writer.known_count] = writer.size
+        writer.name_offsets[writer.known_count] = writer.size
         writer.known_count += 1
         memcpy(writer.octets + writer.size, name, 1 + name[0])
         writer.size += 1 + name[0]
@@ -145,8 +145,8 @@ cdef uint32_t pointer_to(
         if asked.name_octets - at == size and memcmp(asked.name + at, name, size) == 0:
             return HEADER + at
     for index in range(writer.known_count):
-        if is_at(writer, writer.known[index], name):
-            return writer.start + writer.known[index]
+        if is_at(writer, writer.name_offsets[index], name):
+            return writer.start + writer.name_offsets[index]
     return 0
 
 

@@ -35,10 +35,10 @@ def read(update, zone=ZONE):
 
 
 def updating(*changes):
-    made = dns.update.Update("example.com")
+    message = dns.update.Update("example.com")
     for verb, *arguments in changes:
-        getattr(made, verb)(*arguments)
-    return made
+        getattr(message, verb)(*arguments)
+    return message
 
 
 def test_texts_come_and_go():
