@@ -54,16 +54,16 @@ VARIANTS = (
 # again.
 _UNBOUND_FAULTS = re.compile(
     r"capsforid|0x20 fallback|wrong 0x20|throwaway|lame|edns fails|without edns|formerr|servfail|"
-    r"refused|timeouts|error:|warning:|sanitize(?!: removing extraneous answer)"
+    r"refused|error:|warning:|sanitize(?!: removing extraneous answer)"
 )
 _NAMED_FAULTS = re.compile(
-    r"formerr|lame|unexpected|refused|servfail|timed out|after disabling|after reducing|broken|"
+    r"formerr|lame|unexpected|refused|servfail|after disabling|after reducing|broken|"
     r"invalid|mismatch|unreachable|error:|warning:"
 )
 # The names of BIND's counters, as `rndc stats` writes them.
 _NAMED_COUNTS = re.compile(
     r"\d+ (?:SERVFAIL|FORMERR|other errors|mismatch responses|lame delegations) received"
-    r"|\d+ EDNS query failures|\d+ query timeouts|\d+ bad cookie rcode|\d+ spilled.*"
+    r"|\d+ EDNS query failures|\d+ bad cookie rcode|\d+ spilled.*"
 )
 
 
@@ -108,13 +108,17 @@ class Resolver:
         return self.program.output
 
     def faults(self) -> list[str]:
-        """Return the resolver's log lines and counters that indicate a faulty name server."""
+        """Return the log lines and counters that indicate a faulty name server.
+
+        A resolver also times out on a busy machine, so rrdns's counters show the lost replies.
+        """
+        lost = self.internet.unanswered()
         if self.variant.program == "bind":
             self._do("stats")
             counts = (self.directory / "named.stats").read_text()
-            return [*_faulty(_NAMED_FAULTS, self.log), *_NAMED_COUNTS.findall(counts)]
-        counts = self._do("stats_noreset")
-        return [*_faulty(_UNBOUND_FAULTS, self.log), *re.findall("unwanted.*=[1-9].*", counts)]
+            return [*_faulty(_NAMED_FAULTS, self.log), *_NAMED_COUNTS.findall(counts), *lost]
+        unwanted = re.findall("unwanted.*=[1-9].*", self._do("stats_noreset"))
+        return [*_faulty(_UNBOUND_FAULTS, self.log), *unwanted, *lost]
 
     def _do(self, *words: str) -> str:
         return self.internet.users.run(*self.control, *words)

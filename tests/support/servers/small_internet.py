@@ -158,6 +158,13 @@ class SmallInternet:
             counts[sample.labels["proto"], sample.labels["family"]] += int(sample.value)
         return counts
 
+    def unanswered(self) -> list[str]:
+        """Return the counters of the queries that rrdns has dropped or rate-limited."""
+        page = self._metrics()
+        names = ("rrdns_dns_dropped_total", "rrdns_rate_limited_total")
+        assert all(f"# TYPE {name} " in page for name in names)
+        return [str(each) for name in names for each in samples_of(name, page) if each.value]
+
     def _metrics(self) -> str:
         with socket.socket(socket.AF_UNIX) as control:
             control.connect(str(self.directory / "control.sock"))
