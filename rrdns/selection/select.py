@@ -190,7 +190,7 @@ def _is_ipv6_dispensable(ipv4: Answer, ipv6: Answer, *, has_alternative: bool) -
         return True
     # Each further address that does not work uses up one of the sender's attempts.
     is_doubtful = not _any_works(ipv6.best) if ipv4.failopen else ipv6.failopen
-    return is_doubtful and (has_alternative or _any_works(ipv4.best))
+    return is_doubtful and (has_alternative or (ipv6.failopen and _any_works(ipv4.best)))
 
 
 # --- Explaining why each address is returned or left out --------------------------------------

@@ -109,6 +109,8 @@ def test_one_family(
         ("d d", "? ?", count(1), ("12", "12")),
         ("u d", "u u", count(2), ("12", "12")),
         ("u d", "d d", count(2), ("12", "")),
+        # Too few IPv4 addresses are no reason to omit IPv6 addresses that count as healthy.
+        ("u d", "? ?", count(2), ("12", "12")),
         ("u", "p", count(1), ("1", "1")),
         ("d", "", count(1), ("1", "")),
     ],
