@@ -21,6 +21,8 @@ from rrdns.process.signals import blocking_signals, ignore_signals
 P = ParamSpec("P")
 T = TypeVar("T")
 
+_COMMAND = (sys.executable, "-P", "-m", __name__)
+
 
 class WorkerProcess:
     """A child process that runs calls one at a time, from the first `call` until `close`.
@@ -40,9 +42,8 @@ class WorkerProcess:
         """
         with self._working:
             if self._process is None:
-                command = [sys.executable, "-P", "-m", __name__]
                 with blocking_signals():
-                    self._process = subprocess.Popen(command, stdin=PIPE, stdout=PIPE)  # noqa: S603
+                    self._process = subprocess.Popen(_COMMAND, stdin=PIPE, stdout=PIPE)  # noqa: S603
             requests, results = self._process.stdin, self._process.stdout
             assert requests is not None  # noqa: S101 - pipes were asked for
             assert results is not None  # noqa: S101

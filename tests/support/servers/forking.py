@@ -77,6 +77,11 @@ TIME_LIMITS = (
     "rrdns.service.web_backend._HEALTH_SECONDS",
 )
 NEW_PROCESS = ("env",)
+# The background worker without its idle priority, at which a busy machine would starve it.
+EAGER_WORKER = (
+    *_SCRIPT,
+    "import os, rrdns.process.worker_process as worker; del os.sched_setscheduler; worker.run()",
+)
 _STARTED_WITH = ("PYTHON", "LANG", "LC_", "LD_", "OPENSSL")
 _IN_NAMESPACE = ["ip", "netns", "exec"]
 _CLONE_NEWNET = 0x40000000
@@ -332,6 +337,7 @@ if __name__ == "__main__":
             importlib.import_module("rrdns.server.native_udp")
     for _name in TIME_LIMITS:
         _replace(_name, 90.0)
+    _replace("rrdns.process.worker_process._COMMAND", EAGER_WORKER)
     # A command that misses its server would query every other server on the machine.
     _replace("rrdns.cli.client.control_sockets", tuple)
     _compiled(AGENT[-1])

@@ -8,14 +8,14 @@ from pathlib import Path
 
 import pytest
 
-from rrdns.process.worker_process import WorkerProcess
+from rrdns.process.worker_process import _COMMAND, WorkerProcess
 
 
 @pytest.fixture
 def worker() -> Iterator[WorkerProcess]:
-    found = WorkerProcess()
-    yield found
-    found.close()
+    process = WorkerProcess()
+    yield process
+    process.close()
 
 
 def test_work_is_done_elsewhere_and_its_time_is_known(worker: WorkerProcess) -> None:
@@ -27,7 +27,8 @@ def test_work_is_done_elsewhere_and_its_time_is_known(worker: WorkerProcess) -> 
     assert worker.used_seconds > 0
 
 
-def test_the_worker_has_idle_priority(worker: WorkerProcess) -> None:
+def test_the_worker_has_idle_priority(worker: WorkerProcess, monkeypatch) -> None:
+    monkeypatch.setattr("rrdns.process.worker_process._COMMAND", _COMMAND)
     assert worker.call(os.sched_getscheduler, 0) == os.SCHED_IDLE
 
 
