@@ -5,7 +5,7 @@ import resource
 import signal
 import socket
 from collections.abc import AsyncIterator
-from contextlib import asynccontextmanager
+from contextlib import asynccontextmanager, suppress
 
 import pytest
 from support.smtp.peers import script
@@ -122,8 +122,15 @@ async def test_a_silent_checker_is_replaced(
     async with checking(peers, ONE) as (checks, _):
         await checks.first_round(60)
         stopped = checks._process.pid
-        os.kill(stopped, signal.SIGSTOP)
-        await until(lambda: checks._process.pid != stopped, "another checker")
+
+        def is_replaced() -> bool:
+            # Keep it stopped, even if something else on the machine resumes it.
+            if not checks._process.is_gone and checks._process.pid == stopped:
+                with suppress(ProcessLookupError):
+                    os.kill(stopped, signal.SIGSTOP)
+            return checks._process.pid != stopped
+
+        await until(is_replaced, "another checker")
         await until(lambda: not list(checks.troubles()), "its report")
     assert "event=checker_silent" in caplog.text
 
