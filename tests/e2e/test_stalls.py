@@ -26,9 +26,14 @@ pytestmark = pytest.mark.slow
 HALF = 200
 STALL_SECONDS = 16.0
 PEERS = Path(__file__).parent.parent / "support" / "smtp" / "thousands.py"
+# The EHLO names of the server and of the script below.
+CLIENTS = ("server.test", "blocked.test")
 # The timeouts are shorter than the stall, but far longer than an SMTP reply takes on a busy
-# machine.
-HEALTH = "fall: 1, connect_timeout: 15s, banner_timeout: 15s, command_timeout: 15s"
+# machine. Without transactions, every EHLO that the test counts belongs to a fast check.
+HEALTH = (
+    "helo: server.test, transaction: false, fall: 1,"
+    " connect_timeout: 15s, banner_timeout: 15s, command_timeout: 15s"
+)
 # A script that runs the real scheduler and health checks, and blocks its event loop on a signal. On
 # exit it prints the states of its targets.
 BLOCKED = """
@@ -39,7 +44,7 @@ from rrdns.model.targets import ProbeSettings, Target
 seconds, *groups = json.loads(sys.argv[1])
 
 def targets(port, addresses):
-    settings = ProbeSettings(port=port, fall=1, connect_timeout_seconds=15.0,
+    settings = ProbeSettings(port=port, helo="blocked.test", fall=1, connect_timeout_seconds=15.0,
                              banner_timeout_seconds=15.0, command_timeout_seconds=15.0)
     return [Target(address, settings) for address in addresses]
 
@@ -107,20 +112,6 @@ def write(path: Path, port: int, http: int, groups: list[tuple[int, list[str]]])
     )
 
 
-def probes_under_way(program: Background, port: int) -> int:
-    """Count the connections to `port` of the process that probes."""
-    [prober] = program.children or [program.pid]
-    sockets = set()
-    for descriptor in Path(f"/proc/{prober}/fd").iterdir():
-        with suppress(FileNotFoundError):
-            sockets.add(str(descriptor.readlink()))
-    connections = map(str.split, Path("/proc/net/tcp").read_text().splitlines()[1:])
-    return sum(
-        remote.endswith(f":{port:04X}") and f"socket:[{inode}]" in sockets
-        for _, _, remote, *_, inode in (fields[:10] for fields in connections)
-    )
-
-
 def metric(http: int, name: str) -> list[float]:
     page = fetch(f"http://127.0.0.1:{http}/metrics")
     return [float(line.split()[-1]) for line in page.splitlines() if line.startswith(name)]
@@ -146,11 +137,11 @@ def test_a_stall_blames_no_node(tmp_path: Path, port: int) -> None:
             blocked.wait_for_output("before up\n")
             wait_until(lambda: server.output.count("state=up") == 2 * HALF, 60, "all are up")
             # The stall must hit checks that are waiting for a reply and have not timed out yet.
-            paused.send(signal.SIGSTOP)
+            paused.send(signal.SIGUSR1)
             wait_until(
-                lambda: min(probes_under_way(one, other) for one in (server, blocked)) > 20,
+                lambda: min(paused.output.count(f"EHLO {name}") for name in CLIENTS) > 20,
                 60,
-                "probes under way",
+                "checks that wait for the reply to EHLO",
             )
             server.send_all(signal.SIGSTOP)
             blocked.send(signal.SIGUSR1)
@@ -161,7 +152,7 @@ def test_a_stall_blames_no_node(tmp_path: Path, port: int) -> None:
             server.send_all(signal.SIGCONT)
             wait_until(lambda: metric(http, "rrdns_probes_void_total ")[0], 60, "a void check")
             blocked.wait_for_output("resumed\n")
-            paused.send(signal.SIGCONT)
+            paused.send(signal.SIGUSR2)
             # After the stall, every address is soon checked again.
             wait_until(lambda: max(metric(http, "rrdns_probe_age_seconds{")) < 4, 60, "recovery")
             [void] = metric(http, "rrdns_probes_void_total ")

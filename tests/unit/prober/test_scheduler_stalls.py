@@ -17,7 +17,7 @@ from support.stages.scheduler import (
 )
 
 from rrdns.health.check_state import valid_seconds
-from rrdns.model.targets import ProbeResult, Reason, Target, Verdict
+from rrdns.model.targets import ProbeResult, Reason, Target, TransactionSettings, Verdict
 
 
 @pytest.fixture
@@ -96,6 +96,33 @@ async def test_running_probes_are_excused_for_the_length_of_the_stall(
         await asyncio.sleep(seconds + 0.5)
         assert stage.scheduler.voided == int(void)
         assert stage.health() == ("up" if void else "down")
+
+
+@pytest.mark.parametrize(
+    ("result", "stall_seconds", "counts"),
+    [
+        (ProbeResult(Reason.TIMEOUT, "mail"), 0, True),
+        (ProbeResult(Reason.TIMEOUT, "mail"), 5, False),
+        (ProbeResult(Reason.BUSY, "mail", 421, "too slow"), 5, False),
+        (ProbeResult(Reason.REFUSES_MAIL, "mail", 451, "later"), 5, True),
+    ],
+)
+async def test_which_failed_transactions_a_stall_discards(
+    monkeypatch, result, stall_seconds, counts
+):
+    started = asyncio.Event()
+
+    async def transaction(*_):
+        started.set()
+        await asyncio.sleep(1)
+        return result
+
+    monkeypatch.setattr("rrdns.prober.scheduler.check_transaction", transaction)
+    async with Stage(target(settings=replace(ONCE, transaction=TransactionSettings()))) as stage:
+        await started.wait()
+        stall(stall_seconds)
+        await asyncio.sleep(1.1)
+        assert bool(stage.scheduler.failures) is counts
 
 
 async def test_successes_count_however_late() -> None:
