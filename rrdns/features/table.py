@@ -6,14 +6,14 @@ by their names:
 - `service.py` is imported when a start or a reload first meets the feature's key. Its function
   `create(context)` returns the feature's `Component` (see `rrdns.service.component`). A feature
   without that function has no component, and the core calls it through hooks only.
-- `routes.py` has `add_routes(routes, site)`, and `web.py` has `metrics()`. The row's `always` names
-  them, because these routes and metrics exist even if the feature is unused.
+- `routes.py` has `add_routes(routes, site)`, and `web.py` has `metrics()`. These routes and metrics
+  exist even if the feature is unused.
 """
 
 from collections.abc import Callable
 from importlib import import_module
 from types import ModuleType
-from typing import Literal, NamedTuple
+from typing import NamedTuple
 
 from rrdns.features.alerts.model import ALERTS
 from rrdns.features.audit.model import AUDIT
@@ -33,6 +33,7 @@ class Feature(NamedTuple):
     - `starts_early` starts the feature's component before DNS queries are served.
     - `state_file` names a file of the state directory. If that file exists, startup loads the
       feature even without its key, so that the file is checked and updated.
+    - `has_routes` and `has_metrics` say that it has a `routes.py`, and `metrics()` in `web.py`.
     """
 
     key: str
@@ -41,7 +42,8 @@ class Feature(NamedTuple):
     entry: str = "service"
     starts_early: bool = False
     state_file: str | None = None
-    always: tuple[str, ...] = ()
+    has_routes: bool = False
+    has_metrics: bool = False
 
     def module(self, name: str) -> ModuleType:
         """Import a module of the feature's package. This reads files, so it can block."""
@@ -62,32 +64,29 @@ def _has_tlsa(config: Config) -> bool:
     return any(host.tlsa for host in config.hosts())
 
 
-_ROUTES, _WEB, _BOTH = ("routes",), ("web",), ("routes", "web")
 # Components start in this order, so a feature comes after the features that it uses.
 FEATURES = (
-    Feature("dnssec", "dnssec", lambda config: bool(config.signed),
-            entry="component", starts_early=True, state_file="dnssec.json", always=_BOTH),
+    Feature("dnssec", "dnssec", lambda config: bool(config.signed), entry="component",
+            starts_early=True, state_file="dnssec.json", has_routes=True, has_metrics=True),
     Feature("zones.*.hosts.*.tlsa", "dane", _has_tlsa,
-            starts_early=True, state_file="tlsa.json", always=_WEB),
+            starts_early=True, state_file="tlsa.json", has_metrics=True),
     Feature("cluster", "cluster", lambda config: CLUSTER.of(config) is not None,
-            starts_early=True, always=_WEB),
-    Feature("transfers", "secondaries", lambda config: config.transfers is not None, always=_WEB),
-    Feature("acme", "acme", _has_acme_key, always=_ROUTES),
+            starts_early=True, has_metrics=True),
+    Feature("transfers", "secondaries", lambda config: config.transfers is not None,
+            has_metrics=True),
+    Feature("acme", "acme", _has_acme_key, has_routes=True),
     Feature("domains.*.primaries", "primaries", _receives_notify),
     Feature("domains.*.zone_files", "whole_zones", lambda config: any(config.whole_zones()),
             state_file="zone-files.sqlite"),
-    Feature("audit", "audit", lambda config: AUDIT.of(config).resolver is not None, always=_BOTH),
+    Feature("audit", "audit", lambda config: AUDIT.of(config).resolver is not None,
+            has_routes=True, has_metrics=True),
     Feature("peers", "peers", lambda config: PEERS.of(config) != PEERS.default,
-            state_file="others.json", always=_BOTH),
+            state_file="others.json", has_routes=True, has_metrics=True),
     Feature("monitor_delegation", "delegation", lambda config: MONITOR.of(config) is not None),
-    Feature("alerts", "alerts", lambda config: ALERTS.of(config) != ALERTS.default, always=_ROUTES),
+    Feature("alerts", "alerts", lambda config: ALERTS.of(config) != ALERTS.default,
+            has_routes=True),
     Feature("domains.*", "domain_sources", lambda config: bool(config.sources.others),
             entry="polling"),
     Feature("profiles.*.mta_sts", "mta_sts", lambda config: bool(POLICIES.of(config)),
-            entry="config", always=_ROUTES),
+            entry="config", has_routes=True),
 )  # fmt: skip
-
-
-def permanent_modules(name: Literal["routes", "web"]) -> list[ModuleType]:
-    """Import the modules of this name that a server has even if their features are unused."""
-    return [feature.module(name) for feature in FEATURES if name in feature.always]

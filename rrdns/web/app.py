@@ -8,7 +8,7 @@ import asyncio
 from functools import cached_property
 from typing import TYPE_CHECKING
 
-from rrdns.features.table import permanent_modules
+from rrdns.features.table import FEATURES
 from rrdns.web import history
 from rrdns.web import status_page as page
 from rrdns.web.backend import Backend, Site
@@ -23,7 +23,7 @@ from rrdns.web.view import View
 if TYPE_CHECKING:
     from rrdns.web.exposition import Exposition
 
-_FEATURE_ROUTES = permanent_modules("routes")
+_FEATURE_ROUTES = [feature.module("routes") for feature in FEATURES if feature.has_routes]
 
 
 def make_app(backend: Backend, *, control: bool = False) -> Routes:

@@ -8,7 +8,7 @@ the counted work.
 from collections.abc import Iterator
 
 from rrdns import __version__
-from rrdns.features.table import permanent_modules
+from rrdns.features.table import FEATURES
 from rrdns.model.names import to_text
 from rrdns.model.targets import Check, ProbeResult, Reason, TargetKey, Verdict
 from rrdns.web.certificate_metrics import CERTIFICATE_FAMILIES
@@ -227,7 +227,8 @@ FAMILIES: tuple[Family, ...] = (
            ("kind", "result"), lambda scrape: scrape.view.traffic.transfers.items()),
     *SOURCE_FAMILIES,
     *STATE_FILE_FAMILIES,
-    *(from_feature(idle) for module in permanent_modules("web") for idle in module.metrics()),
+    *(from_feature(idle) for feature in FEATURES if feature.has_metrics
+      for idle in feature.module("web").metrics()),
 )  # fmt: skip
 
 
