@@ -8,14 +8,12 @@ from rrdns.features.cluster.schema import ClusterModel
 
 
 def cluster_settings(
-    report: Report, cluster: ClusterModel | None, config_path: str, *, sends_alerts: bool = False
-) -> ClusterSettings | None:
+    report: Report, cluster: ClusterModel, config_path: str, *, sends_alerts: bool = False
+) -> ClusterSettings:
     """Validate the section `cluster` and return its settings, with absolute paths.
 
     `sends_alerts` is true if this server has a notification channel for alerts.
     """
-    if cluster is None:
-        return None
     etcd, directory = cluster.etcd, posixpath.dirname(config_path)
     for key, other in (("username", "password_file"), ("certificate", "key")):
         if (getattr(etcd, key) is None) != (getattr(etcd, other) is None):

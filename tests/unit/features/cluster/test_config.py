@@ -7,15 +7,11 @@ from rrdns.features.cluster.config import cluster_settings
 from rrdns.features.cluster.model import MAJORITY, ClusterSettings, EtcdSettings
 
 
-def read(etcd: str, more: str = "") -> tuple[ClusterSettings | None, list[str]]:
+def read(etcd: str, more: str = "") -> tuple[ClusterSettings, list[str]]:
     checked = check("rrdns.yaml", f"cluster: {{etcd: {{{etcd}}}{more}}}\n")
     assert checked.problems == []
     report = make_report()
     return cluster_settings(report, checked.root.cluster, "/etc/rrdns/rrdns.yaml"), said(report)
-
-
-def test_without_a_cluster_there_are_no_settings() -> None:
-    assert cluster_settings(make_report(), None, "/etc/rrdns/rrdns.yaml") is None
 
 
 def test_defaults() -> None:

@@ -18,6 +18,12 @@ cluster:
 """
 
 
+def test_without_a_cluster_there_are_no_settings(tmp_path: Path) -> None:
+    path = tmp_path / "rrdns.yaml"
+    path.write_text(CONFIGURATION.partition("cluster:")[0])
+    assert CLUSTER.of(load(path).config) is None
+
+
 def test_cluster_paths_are_relative_to_the_configuration(tmp_path: Path) -> None:
     path = tmp_path / "rrdns.yaml"
     path.write_text(CONFIGURATION)
