@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 from click.testing import CliRunner, Result
 from support.machines.ports import free_port
-from support.servers.forking import EAGER_WORKER
+from support.servers.forking import REPLACEMENTS
 from support.stages.control_stub import ControlStub, control_stub
 from support.stages.service import Stage, set_up
 from support.stages.udp import MakeLoop, loops
@@ -63,9 +63,8 @@ def isolation_from_the_machine() -> Iterator[None]:
                 continue
             for name in names:
                 patch.setattr(f"rrdns.{module}.{name}", 60.0)
-        patch.setattr("rrdns.process.worker_process._COMMAND", EAGER_WORKER)
-        # A command that misses its server would query every other server on the machine.
-        patch.setattr("rrdns.cli.client.control_sockets", lambda: iter(()))
+        for name, value in REPLACEMENTS.items():
+            patch.setattr(name, value)
         yield
 
 

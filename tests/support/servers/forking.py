@@ -78,10 +78,15 @@ TIME_LIMITS = (
 )
 NEW_PROCESS = ("env",)
 # The background worker without its idle priority, at which a busy machine would starve it.
-EAGER_WORKER = (
-    *_SCRIPT,
-    "import os, rrdns.process.worker_process as worker; del os.sched_setscheduler; worker.run()",
+_EAGER_WORKER = (
+    "import os, rrdns.process.worker_process as worker; del os.sched_setscheduler; worker.run()"
 )
+# What forks and unit tests replace, so that other processes on the machine decide no result.
+REPLACEMENTS = {
+    "rrdns.process.worker_process._COMMAND": (*_SCRIPT, _EAGER_WORKER),
+    # A command that misses its server would query every other server on the machine.
+    "rrdns.cli.client.control_sockets": tuple,
+}
 _STARTED_WITH = ("PYTHON", "LANG", "LC_", "LD_", "OPENSSL")
 _IN_NAMESPACE = ["ip", "netns", "exec"]
 _CLONE_NEWNET = 0x40000000
@@ -335,11 +340,8 @@ if __name__ == "__main__":
         # The C extensions are optional.
         with suppress(ImportError):
             importlib.import_module("rrdns.server.native_udp")
-    for _name in TIME_LIMITS:
-        _replace(_name, 90.0)
-    _replace("rrdns.process.worker_process._COMMAND", EAGER_WORKER)
-    # A command that misses its server would query every other server on the machine.
-    _replace("rrdns.cli.client.control_sockets", tuple)
+    for _name, _value in (dict.fromkeys(TIME_LIMITS, 90.0) | REPLACEMENTS).items():
+        _replace(_name, _value)
     _compiled(AGENT[-1])
     gc.freeze()
     _serve(socket.socket(fileno=int(sys.argv[1])))
