@@ -44,7 +44,7 @@ class Harm(Enum):
 
     NONE = auto()
     POSSIBLE = auto()
-    KNOWN = auto()
+    CERTAIN = auto()
 
 
 class Assessment(NamedTuple):
@@ -99,7 +99,7 @@ class Assessment(NamedTuple):
             return Harm.NONE
         harmful = {failure for failure in self.failures if failure.is_harmful}
         if harmful and self.failures <= harmful | {Failure.COMMAND}:
-            return Harm.KNOWN
+            return Harm.CERTAIN
         return Harm.POSSIBLE if harmful or Failure.COMMAND in self.failures else Harm.NONE
 
     @property

@@ -74,7 +74,7 @@ def _risk(one: Candidate, dead: Collection[str]) -> tuple[int, ...]:
     """
     harm, failures = one.assessment.harm, one.assessment.failures
     return (
-        harm is Harm.KNOWN,
+        harm is Harm.CERTAIN,
         one.standing is Eligibility.DRAINED,
         one.standing is Eligibility.FAILED,
         one.standing is Eligibility.PENDING,

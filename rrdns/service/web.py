@@ -138,7 +138,7 @@ async def _client(sock: socket.socket) -> None:
         loop.remove_reader(number)
 
 
-def _load() -> None:
+def _import_application() -> None:
     importlib.import_module("rrdns.service.web_backend")
     for module in ("app", "host_header", "connections", "control_api"):
         importlib.import_module(f"rrdns.web.{module}")
@@ -180,7 +180,7 @@ class Pages(Component):
         return bind_tcp(endpoint)
 
     async def _serve(self, sock: socket.socket) -> "Connections":
-        await run_in_thread(_load)
+        await run_in_thread(_import_application)
         from rrdns.service.web_backend import PageBackend
         from rrdns.web.app import make_app
         from rrdns.web.connections import Bounds, serve
@@ -228,7 +228,7 @@ class ControlSocket(Component):
         return bind_unix(Path(server.control), server.control_group)
 
     async def _serve(self, sock: socket.socket) -> "Connections":
-        await run_in_thread(_load)
+        await run_in_thread(_import_application)
         from rrdns.web.app import make_app
         from rrdns.web.connections import serve
         from rrdns.web.control_api import add_control_routes

@@ -33,7 +33,7 @@ _SIGNS, _BEFORE = (
 )
 # Maps a placeholder for a server cookie to the cookie's secret, age in seconds and client address.
 # Placeholders are replaced when a packet is sent, because validity depends on the current time.
-_MADE = {
+_SERVER_COOKIES = {
     b"a valid cookie..": (_SIGNS, 60, CLIENT),
     b"valid but aged..": (_SIGNS, 2400, CLIENT),
     b"too old a cookie": (_SIGNS, 7200, CLIENT),
@@ -43,7 +43,7 @@ _MADE = {
     b"anothers cookie.": (_SIGNS, 60, bytes([127, 0, 0, 2])),
 }
 RETURNED = CLIENT_COOKIE + b"a valid cookie.."
-RENEWED = tuple(CLIENT_COOKIE + words for words in _MADE if words not in RETURNED)
+RENEWED = tuple(CLIENT_COOKIE + words for words in _SERVER_COOKIES if words not in RETURNED)
 
 # (owner, TTL, type, RDATA), the owner lowercase
 Line = tuple[str, int, str, str]
@@ -77,7 +77,7 @@ class Case:
     def sent(self, unix_now: int) -> bytes:
         """Return the packet with its cookie placeholders replaced by cookies for `unix_now`."""
         packet = self.packet
-        for words, (secret, age_seconds, client) in _MADE.items():
+        for words, (secret, age_seconds, client) in _SERVER_COOKIES.items():
             if words in packet:
                 cookie = server_cookie(CLIENT_COOKIE, client, unix_now - age_seconds, secret)
                 packet = packet.replace(words, cookie)

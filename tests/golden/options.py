@@ -134,7 +134,7 @@ _OTHERS = (
 )  # fmt: skip
 
 
-def _told(
+def _chaos(
     name: str,
     owner: str,
     *texts: str,
@@ -161,14 +161,14 @@ _STATES = (
     "mx4.example.com/address 203.0.113.10 up",
 )  # fmt: skip
 _CLASS_CH = (
-    *(_told(f"CH {owner}", owner, "golden.node") for owner in ("id.server.", "hostname.bind.")),
-    *(_told(f"CH {owner}", owner, "golden 1.0") for owner in ("version.bind.", "version.server.")),
-    _told("CH ANY of id.server.", "id.server.", "golden.node", qtype="ANY"),
-    _told("CH with EDNS", "id.server.", "golden.node", edns=opt()),
-    *(_told(f"CH {qtype} of {owner}", owner, qtype=qtype)
+    *(_chaos(f"CH {owner}", owner, "golden.node") for owner in ("id.server.", "hostname.bind.")),
+    *(_chaos(f"CH {owner}", owner, "golden 1.0") for owner in ("version.bind.", "version.server.")),
+    _chaos("CH ANY of id.server.", "id.server.", "golden.node", qtype="ANY"),
+    _chaos("CH with EDNS", "id.server.", "golden.node", edns=opt()),
+    *(_chaos(f"CH {qtype} of {owner}", owner, qtype=qtype)
       for owner, qtype in (("id.server.", "A"), ("version.bind.", "NS"), ("status.rrdns.", "A"))),
-    _told("CH status.rrdns.", "status.rrdns.", *_STATES, truncated=True),
-    _told("CH status.rrdns. with EDNS", "status.rrdns.", *_STATES, edns=opt()),
+    _chaos("CH status.rrdns.", "status.rrdns.", *_STATES, truncated=True),
+    _chaos("CH status.rrdns. with EDNS", "status.rrdns.", *_STATES, edns=opt()),
     *(Case(f"CH refuses {owner} {qtype}", make_query(owner, qtype, rrclass=_CHAOS), "REFUSED",
            aa=False, hit=False)
       for owner, qtype in (("authors.bind.", "TXT"), ("server.", "TXT"), ("bind.", "TXT"),

@@ -11,7 +11,7 @@ from rrdns.model.targets import Verdict
     [
         (Harm.NONE, ["DEFERS", "STALLS", "CERTIFICATE", "UNREACHABLE", "UNREACHABLE REJECTS"]),
         (Harm.POSSIBLE, ["", "COMMAND", "COMMAND DEFERS", "KEEPS DEFERS", "UNFILTERED STALLS"]),
-        (Harm.KNOWN, ["REJECTS", "KEEPS", "UNFILTERED", "REJECTS KEEPS", "REJECTS COMMAND"]),
+        (Harm.CERTAIN, ["REJECTS", "KEEPS", "UNFILTERED", "REJECTS KEEPS", "REJECTS COMMAND"]),
     ],
 )
 def test_the_harm_of_a_target_that_is_down(harm, cases):
