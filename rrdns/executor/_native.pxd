@@ -24,7 +24,7 @@ cdef enum:
     MAX_NAME = 255
     MAX_LABELS = 128        # a name has at most 127 labels, plus the root label
     MAX_COOKIE = 40
-    MADE_OCTETS = 4096      # size limit of an answer that is built from a hosted zone
+    BUILT_OCTETS = 4096     # size limit of an answer that is built from a hosted zone
     TYPE_PLACES = 258       # every record type with its own metric label has a lower number
 
 
@@ -195,7 +195,7 @@ cdef struct asked_t:
     uint8_t cookie[MAX_COOKIE]
     uint8_t name[MAX_NAME + 1]    # the QNAME in lowercase
 
-cdef struct found_t:
+cdef struct hit_t:
     # The result of a table lookup: the entry, and the apex and wildcard that rate limiting needs.
     const entry_t *entry
     uint32_t apex_at         # where the apex begins within the QNAME
@@ -207,7 +207,7 @@ cdef struct found_t:
     # points to `own_entry`.
     entry_t own_entry
     body_t body
-    uint8_t octets[MADE_OCTETS]
+    uint8_t octets[BUILT_OCTETS]
 
 cdef struct executor_t:
     edition_t *edition       # the table, rate limits and rotation state in use
@@ -220,7 +220,7 @@ cdef struct executor_t:
     uint64_t *counts
     uint16_t first_tally[TYPE_PLACES]
     const asked_t *asked     # the query that was executed last
-    found_t hit              # the table lookup result of the last query
+    hit_t hit                # the table lookup result of the last query
     asked_t own              # storage for the query that `execute` parses
 
 

@@ -175,7 +175,7 @@ cdef class NativeExecutor:
             raise ValueError("a reply has a header")
         read_packet(self.state, &self.state.own, packet, len(packet))
         self.state.asked = &self.state.own
-        memset(&self.state.hit, 0, sizeof(found_t))
+        memset(&self.state.hit, 0, sizeof(hit_t))
         if self.state.own.code == 0:
             # The responder made this reply; look the name up only to get its rate-limit key.
             find_entry(self.state.edition.table, &self.state.own, &self.state.hit)

@@ -54,7 +54,7 @@ cdef bint has_client(
 
 
 cdef account_t *account_of(
-    limits_t *limits, const found_t *hit, const uint8_t *reply, uint32_t size,
+    limits_t *limits, const hit_t *hit, const uint8_t *reply, uint32_t size,
     const uint8_t *client, uint32_t client_octets, int64_t now,
 ) noexcept nogil:
     """Return the token bucket for this client prefix and this kind of reply."""
@@ -99,7 +99,7 @@ cdef account_t *claimed(
 
 
 cdef uint32_t write_kind(
-    uint8_t *to, const found_t *hit, const uint8_t *reply, uint32_t size,
+    uint8_t *to, const hit_t *hit, const uint8_t *reply, uint32_t size,
 ) noexcept nogil:
     """Write the reply's part of the token bucket key (see `rate_limit`); return its size."""
     cdef uint32_t start = HEADER, end = end_of_name(reply, HEADER, size)

@@ -6,7 +6,7 @@ cdef enum:
     FIRST_META = 128    # QTYPEs from here to 255 are meta-types such as AXFR and ANY
     LAST_META = 255
     NOT_FOUND = -1
-    MAX_KNOWN = 48      # the most compression targets tracked in one answer
+    MAX_NAMES = 48      # the most compression targets tracked in one answer
 
 
 cdef void read_packet(
@@ -30,7 +30,7 @@ cdef void read_ahead(const executor_t *state, const asked_t *asked) noexcept nog
             prefetch(domains.blob + <uint32_t> word)
 
 
-cdef bint find_entry(const table_t *table, const asked_t *asked, found_t *found) noexcept nogil:
+cdef bint find_entry(const table_t *table, const asked_t *asked, hit_t *hit) noexcept nogil:
     """Look up the precompiled answer to a question; return False if there is none."""
     cdef const node_t *node
     cdef const whole_t *whole
@@ -38,8 +38,8 @@ cdef bint find_entry(const table_t *table, const asked_t *asked, found_t *found)
     cdef uint32_t index = 0, depth = asked.label_count, size
     cdef uint64_t hashed
     cdef bint in_zones, in_wholes, in_domains
-    found.apex = NULL
-    found.wildcard_at = 0
+    hit.apex = NULL
+    hit.wildcard_at = 0
     while True:
         in_zones = has_depth(table.names.depths, depth)
         in_wholes = has_depth(table.wholes.depths, depth)
@@ -52,28 +52,28 @@ cdef bint find_entry(const table_t *table, const asked_t *asked, found_t *found)
                 whole = find_whole(&table.wholes, name, size, hashed)
                 if whole != NULL:
                     return not table.wholes.is_left and is_common(asked) and in_whole(
-                        table, whole, asked, found
+                        table, whole, asked, hit
                     )
             node = find_name(&table.names, name, size, hashed) if in_zones else NULL
             if node == NULL and in_domains:
                 node = find_domain(&table.domains, name, size, hashed)
             if node != NULL:
                 if node.branch != NULL:
-                    found.apex = node
+                    hit.apex = node
                 if index == 0 and not node.is_gone:
-                    return at_node(answering(node, asked), asked, 0, found)
+                    return at_node(answering(node, asked), asked, 0, hit)
                 if rare(node.is_above):
                     return False
                 node = answering(node, asked)
                 if node.branch != NULL:
-                    found.apex_at = asked.labels[index]
-                    return is_common(asked) and in_branch(node.branch, asked, index, found)
+                    hit.apex_at = asked.labels[index]
+                    return is_common(asked) and in_branch(node.branch, asked, index, hit)
         if depth == 0:
             break
         depth -= 1
         index += 1
-    found.entry = table.refused
-    found.apex_at = asked.labels[index]
+    hit.entry = table.refused
+    hit.apex_at = asked.labels[index]
     return is_common(asked)
 
 
@@ -104,23 +104,23 @@ cdef inline bint is_of_signing(uint32_t rrtype) noexcept nogil:
 
 
 cdef inline bint at_node(
-    const node_t *node, const asked_t *asked, uint32_t apex_at, found_t *found,
+    const node_t *node, const asked_t *asked, uint32_t apex_at, hit_t *hit,
 ) noexcept nogil:
     """Select a name's precompiled answer for the QTYPE, or NODATA; False if there is none."""
     cdef uint32_t index
-    found.apex_at = apex_at
+    hit.apex_at = apex_at
     for index in range(node.entry_count):
         if node.entries[index].rrtype == asked.rrtype:
-            found.entry = &node.entries[index]
+            hit.entry = &node.entries[index]
             return True
-    found.entry = node.nodata
+    hit.entry = node.nodata
     return node.nodata != NULL and is_common(asked)
 
 
 # --- Looking up names below a zone apex -------------------------------------------------------
 
 cdef bint in_branch(
-    const branch_t *branch, const asked_t *asked, uint32_t apex_index, found_t *found,
+    const branch_t *branch, const asked_t *asked, uint32_t apex_index, hit_t *hit,
 ) noexcept nogil:
     """Look up a name below the apex at label `apex_index`; False if no answer is precompiled."""
     cdef const below_t *below = find_below(branch, asked, 0, apex_index)
@@ -128,7 +128,7 @@ cdef bint in_branch(
     cdef const node_t *node
     cdef uint32_t index = 0, encloser_index = 0
     if below != NULL and below.node != NULL:
-        return at_node(below.node, asked, found.apex_at, found) and is_shared(found.entry)
+        return at_node(below.node, asked, hit.apex_at, hit) and is_shared(hit.entry)
     if not branch.is_plain:
         # Find the closest encloser: the nearest ancestor that exists (RFC 4592, section 3.3.1).
         while True:
@@ -144,17 +144,17 @@ cdef bint in_branch(
             below = find_below(branch, asked, index, apex_index)
         if branch.gap_count or (encloser != NULL and encloser.has_wildcard):
             # The name does not exist, so any positive answer comes from the encloser's wildcard.
-            found.wildcard_at = asked.labels[encloser_index]
+            hit.wildcard_at = asked.labels[encloser_index]
             node = encloser.wildcard if branch.gap_count == 0 else find_denial(
                 branch, encloser, asked, apex_index
             )
             return (
                 node != NULL
-                and at_node(node, asked, found.apex_at, found)
-                and is_shared(found.entry)
+                and at_node(node, asked, hit.apex_at, hit)
+                and is_shared(hit.entry)
             )
-    found.entry = branch.nxdomain
-    return found.entry != NULL
+    hit.entry = branch.nxdomain
+    return hit.entry != NULL
 
 
 cdef const node_t *find_denial(

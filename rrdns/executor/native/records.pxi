@@ -6,12 +6,12 @@ cdef struct writer_t:
     uint8_t *octets
     uint32_t size
     uint32_t start      # where the records begin in the message
-    uint32_t known_count
-    uint16_t name_offsets[MAX_KNOWN]
+    uint32_t name_count
+    uint16_t name_offsets[MAX_NAMES]
 
 
-cdef bint has_made(
-    found_t *hit, const asked_t *asked, uint32_t size, uint32_t answers, uint32_t authorities,
+cdef bint has_built(
+    hit_t *hit, const asked_t *asked, uint32_t size, uint32_t answers, uint32_t authorities,
     bint is_missing,
 ) noexcept nogil:
     """Wrap the records written to `hit.octets` in an entry, and make it the lookup's result."""
@@ -62,7 +62,7 @@ cdef bint write_set(
     cdef const uint8_t *rdata = rrset + SET_HEAD
     cdef uint8_t *to
     pointer = pointer_to(writer, asked, owner, size)
-    if pointer == 0 or load32(rrset + 8) + RECORD_HEAD * count + writer.size > MADE_OCTETS:
+    if pointer == 0 or load32(rrset + 8) + RECORD_HEAD * count + writer.size > BUILT_OCTETS:
         return False
     while count:
         octets = load16(rdata)
@@ -113,7 +113,7 @@ cdef inline bint write_rdata(
 cdef bint write_name(writer_t *writer, const uint8_t *name) noexcept nogil:
     """Write a name in RDATA, compressed against the names in earlier RDATA."""
     # Do not point into this name's own labels: it is not terminated yet.
-    cdef uint32_t index, before = writer.known_count
+    cdef uint32_t index, before = writer.name_count
     while name[0]:
         for index in range(before):
             if is_at(writer, writer.name_offsets[index], name):
@@ -123,10 +123,10 @@ cdef bint write_name(writer_t *writer, const uint8_t *name) noexcept nogil:
                 )
                 writer.size += 2
                 return True
-        if writer.known_count == MAX_KNOWN:
+        if writer.name_count == MAX_NAMES:
             return False
-        writer.name_offsets[writer.known_count] = writer.size
-        writer.known_count += 1
+        writer.name_offsets[writer.name_count] = writer.size
+        writer.name_count += 1
         memcpy(writer.octets + writer.size, name, 1 + name[0])
         writer.size += 1 + name[0]
         name += 1 + name[0]
@@ -144,7 +144,7 @@ cdef uint32_t pointer_to(
         at = asked.labels[index]
         if asked.name_octets - at == size and memcmp(asked.name + at, name, size) == 0:
             return HEADER + at
-    for index in range(writer.known_count):
+    for index in range(writer.name_count):
         if is_at(writer, writer.name_offsets[index], name):
             return writer.start + writer.name_offsets[index]
     return 0

@@ -42,7 +42,7 @@ cdef int32_t execute_read(
 
 
 cdef inline int32_t write_reply(
-    executor_t *state, const found_t *hit, uint8_t *buffer, uint32_t capacity,
+    executor_t *state, const hit_t *hit, uint8_t *buffer, uint32_t capacity,
     const uint8_t *client, uint32_t client_octets, uint32_t slot,
 ) noexcept nogil:
     cdef const asked_t *asked = state.asked

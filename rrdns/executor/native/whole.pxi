@@ -44,7 +44,7 @@ cdef inline const whole_t *find_whole(
 
 
 cdef bint in_whole(
-    const table_t *table, const whole_t *whole, const asked_t *asked, found_t *found,
+    const table_t *table, const whole_t *whole, const asked_t *asked, hit_t *hit,
 ) noexcept nogil:
     """Build an answer from a packed hosted zone; return False if the responder must do it."""
     cdef writer_t writer
@@ -54,10 +54,10 @@ cdef bint in_whole(
     cdef uint32_t size = asked.name_octets, records = 0, aliases = 0
     cdef uint8_t target[MAX_NAME + 1]
     cdef source_t state
-    writer.octets = found.octets
+    writer.octets = hit.octets
     writer.size = 0
     writer.start = asked.end
-    writer.known_count = 0
+    writer.name_count = 0
     if asked.rrtype == TYPE_SOA and whole.zone[0] & IS_LEFT:
         return False
     while True:
@@ -65,17 +65,17 @@ cdef bint in_whole(
         if state == IS_UNKNOWN:
             return False
         if state == IS_THERE and not aliases and not is_named(source, name, size - whole.size):
-            found.wildcard_at = size - whole.size + 2 - source[0]
+            hit.wildcard_at = size - whole.size + 2 - source[0]
         found_set = find_set(source, asked.rrtype) if state == IS_THERE else NULL
         if found_set != NULL:
             records += load16(found_set + 6)
             if not write_set(&writer, asked, found_set, name, size, load32(found_set + 2)):
                 return False
-            return has_made(found, asked, writer.size, records, 0, False)
+            return has_built(hit, asked, writer.size, records, 0, False)
         found_set = find_set(source, TYPE_CNAME) if state == IS_THERE else NULL
         if found_set == NULL:
-            return write_absence(&writer, whole, asked) and has_made(
-                found, asked, writer.size, records, 1, state == IS_MISSING
+            return write_absence(&writer, whole, asked) and has_built(
+                hit, asked, writer.size, records, 1, state == IS_MISSING
             )
         if aliases == MAX_ALIASES:
             return False
@@ -90,7 +90,7 @@ cdef bint in_whole(
             return False
         if state == IS_MISSING:
             # The chain leaves our zones: the resolver follows it (RFC 1034, section 4.3.2).
-            return has_made(found, asked, writer.size, records, 0, False)
+            return has_built(hit, asked, writer.size, records, 0, False)
 
 
 cdef bint leads_to(
