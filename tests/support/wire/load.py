@@ -13,6 +13,9 @@ from support.waiting import wait_until
 _DEADLINE_SECONDS = 60.0
 # Several source ports, so that the queries reach each of the server's sockets.
 _CLIENTS = 16
+# No flood comes from this address. A client would get the late replies to a flood whose port it
+# happens to reuse.
+_SOURCE = "127.0.0.99"
 
 
 @contextmanager
@@ -23,6 +26,7 @@ def _clients(port: int) -> Iterator[list[socket.socket]]:
         ]
         for client in clients:
             client.settimeout(_DEADLINE_SECONDS)
+            client.bind((_SOURCE, 0))
             client.connect(("127.0.0.1", port))
         yield clients
 
