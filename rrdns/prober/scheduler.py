@@ -51,6 +51,8 @@ _MIN_GAP_SECONDS: Final = 10.0
 # The first probes start at this spacing, but all within a second, so that startup stays fast.
 _SPREAD_SECONDS: Final = 0.002
 _SPREAD_STARTS: Final = 500
+# The second runs of the other checks spread out by this much per target, up to their interval.
+_STAGGER_SECONDS: Final = 0.02
 _POLL_SECONDS: Final = 1.0
 # An event loop stall of at least this length is not counted toward the age of verdicts.
 _EXCUSED_STALL_SECONDS: Final = 1.0
@@ -314,6 +316,9 @@ class Scheduler:
         at = run.started + pace
         if kind is not CheckKind.FAST:
             at -= pace * _LEAD
+            if check.has_passed and check.successes == 1:
+                # The first runs of all targets come at once, and would return as a wave of load.
+                at -= min(at - now, len(self._watched) * _STAGGER_SECONDS) * self._random.random()
         elif run.key in self._hurried and (check.verdict is Verdict.DOWN or not check.failures):
             # Cluster peers triggered this probe, so all servers now probe this target at the same
             # time. Move the next probe by a random amount: staggered probes detect the next failure

@@ -2,6 +2,7 @@
 
 import asyncio
 import itertools
+from collections import Counter, defaultdict
 from dataclasses import replace
 
 import pytest
@@ -16,7 +17,7 @@ from support.stages.scheduler import (
     target,
 )
 
-from rrdns.model.targets import Check, Reason, Verdict
+from rrdns.model.targets import Check, ProbeResult, Reason, TransactionSettings, Verdict
 from rrdns.prober.scheduler import Scheduler
 
 
@@ -139,6 +140,36 @@ async def test_a_node_that_hangs_single_connections_is_damped() -> None:
         assert stage.peers.most_under_way == 2
         assessment = stage.scheduler.states[target().key].assessment
         assert (assessment.verdict, assessment.is_damped) == (Verdict.UP, True)
+
+
+async def transaction_starts(monkeypatch, count):
+    """Return the start times of each target's transactions in the first 35 s."""
+    starts = defaultdict(list)
+
+    async def transaction(checked, *_):
+        starts[checked.address].append(now())
+        return ProbeResult(Reason.OK)
+
+    monkeypatch.setattr("rrdns.prober.scheduler.check_transaction", transaction)
+    settings = replace(SETTINGS, interval_seconds=60.0, transaction=TransactionSettings())
+    many = [target(f"10.0.{number // 250}.{number % 250}", settings) for number in range(count)]
+    async with Stage(*many):
+        await asyncio.sleep(35)
+    return list(starts.values())
+
+
+async def test_the_transactions_of_many_targets_do_not_come_in_waves(monkeypatch):
+    starts = await transaction_starts(monkeypatch, 1500)
+    assert max(b - a for own in starts for a, b in itertools.pairwise(own)) <= 30
+    # An even load has 275 in five seconds, and a wave has all 1,500.
+    load = Counter(at // 5 for own in starts for at in own[1:])
+    assert max(load.values()) < 600
+
+
+async def test_the_transactions_of_a_few_targets_keep_their_interval(monkeypatch):
+    starts = await transaction_starts(monkeypatch, 20)
+    gaps = [b - a for own in starts for a, b in itertools.pairwise(own)]
+    assert 25 < min(gaps) <= max(gaps) <= 30
 
 
 async def test_a_slow_probe_never_overlaps() -> None:
