@@ -25,7 +25,7 @@ from support.servers.serving import rrdns, serving
 from support.servers.signed_root import sign
 from support.smtp.tls import context, issued, secured
 from support.waiting import wait_until
-from support.wire.accepting import accepting
+from support.wire.accepting import accepting, stop_listening
 from support.wire.asking import Dig
 
 pytestmark = pytest.mark.slow
@@ -103,7 +103,7 @@ class Node:
         def end() -> None:
             runner.get_loop().call_soon_threadsafe(ended.set)
             thread.join()
-            server.close()
+            runner.run(stop_listening(server))
             runner.close()  # Also cancels the sessions that are still open.
 
         self._ended = end

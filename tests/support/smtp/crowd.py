@@ -8,7 +8,7 @@ from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
 
 from support.smtp.peers import Handler
-from support.wire.accepting import accepting
+from support.wire.accepting import accepting, stop_listening
 
 
 @dataclass
@@ -49,8 +49,7 @@ def crowd(handlers: Mapping[str, Handler]) -> Iterator[dict[str, Served]]:
         loops.append((asyncio.get_running_loop(), end))
         ready.set()
         await end.wait()
-        for server in servers:
-            server.close()
+        await stop_listening(*servers)
 
     thread = threading.Thread(target=lambda: asyncio.run(serve()))
     thread.start()

@@ -15,7 +15,7 @@ from rrdns.service.service import Service
 from support.machines.ports import free_port
 from support.servers.forking import forked_checker
 from support.smtp.peers import Handler, script
-from support.wire.accepting import accepting
+from support.wire.accepting import accepting, stop_listening
 from support.wire.queries import make_query
 from support.worlds.tables import first_address
 
@@ -75,9 +75,8 @@ class Peers:
         self.port = self.port or free_port(address)
         self._servers.append(await asyncio.start_server(accepting(talk), address, self.port))
 
-    def close(self) -> None:
-        for server in self._servers:
-            server.close()
+    async def close(self) -> None:
+        await stop_listening(*self._servers)
 
 
 class Stage:
@@ -155,4 +154,4 @@ async def set_up(directory: Path) -> AsyncIterator[Stage]:
     try:
         yield Stage(directory, peers)
     finally:
-        peers.close()
+        await peers.close()

@@ -1,4 +1,4 @@
-"""A helper for test servers that closes every connection, however abruptly they stop."""
+"""Helpers for test servers that close every connection, however abruptly they stop."""
 
 import asyncio
 from collections.abc import Callable, Coroutine
@@ -26,3 +26,18 @@ def accepting(serve: Serve) -> Callable[[asyncio.StreamReader, asyncio.StreamWri
         task.add_done_callback(end)
 
     return accept
+
+
+async def stop_listening(*servers: asyncio.Server) -> None:
+    """Close servers to which a client may be connecting right now.
+
+    asyncio sets an accepted connection up in the next iterations of the loop, and leaks it if the
+    server is closed in between.
+    """
+    for server in servers:
+        for listener in server.sockets:
+            asyncio.get_running_loop().remove_reader(listener.fileno())
+    for _ in range(4):
+        await asyncio.sleep(0)
+    for server in servers:
+        server.close()

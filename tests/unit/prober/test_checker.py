@@ -11,6 +11,7 @@ import pytest
 from support.stages.clocks import in_idle_time
 from support.stages.service import Peers
 from support.waiting import until
+from support.wire.accepting import accepting, stop_listening
 
 from rrdns.model.targets import ProbeSettings, Target, Verdict
 from rrdns.prober.checker import Checker
@@ -61,7 +62,7 @@ async def test_it_checks_reports_changes_and_ends_with_the_server() -> None:
     await until(lambda: not checker._scheduler.states)
     ours.close()
     await asyncio.wait_for(work, 60)
-    peers.close()
+    await peers.close()
 
 
 @in_idle_time
@@ -74,9 +75,8 @@ async def test_isolated_failures_reach_flap_damping(monkeypatch):
             writer.write(b"220 node.example ESMTP\r\n")
             while (line := await reader.readline()) and not line.startswith(b"QUIT"):
                 writer.write(b"250 ok\r\n")
-        writer.close()
 
-    server = await asyncio.start_server(node, "127.0.0.1", 0)
+    server = await asyncio.start_server(accepting(node), "127.0.0.1", 0)
     settings = ProbeSettings(port=server.sockets[0].getsockname()[1], interval_seconds=0.05)
     target, states = Target("127.0.0.1", settings), []
 
@@ -95,4 +95,4 @@ async def test_isolated_failures_reach_flap_damping(monkeypatch):
     assert states[-1].flaps.falls == ()
     ours.close()
     await asyncio.wait_for(work, 60)
-    server.close()
+    await stop_listening(server)

@@ -57,7 +57,7 @@ async def peers() -> AsyncIterator[Peers]:
     await staged.add(ONE)
     await staged.add(TWO, REFUSES)
     yield staged
-    staged.close()
+    await staged.close()
 
 
 async def test_verdicts_come_at_once_and_failures_are_counted(peers: Peers) -> None:

@@ -11,6 +11,7 @@ from support import waiting
 from support.machines.ports import free_port
 from support.smtp.filter_node import FilterNode
 from support.stages.service import DEADLINE_SECONDS, MX1, set_up
+from support.wire.accepting import stop_listening
 
 from rrdns.model.names import from_text
 from rrdns.model.rrtypes import A
@@ -227,17 +228,22 @@ async def test_an_agent_drains_its_node_until_it_says_ready(tmp_path, check):
         writer.write(report[0])
         writer.close()
 
+    async def run_agent_until(addresses):
+        agent = await asyncio.start_server(answer, FIRST, port)
+        try:
+            await until_answered(stage, addresses)
+        finally:
+            await stop_listening(agent)
+
     health = f"check: {check}, agent: {{port: {port}}}"
     async with nodes(tmp_path, health) as (stage, _), stage.running():
         await until(lambda: warnings(stage) == {Caution.AGENT_UNREACHABLE})
         assert await stage.addresses() == set(ADDRESSES)
-        async with await asyncio.start_server(answer, FIRST, port):
-            await until_answered(stage, OTHERS)
+        await run_agent_until(OTHERS)
         await until(lambda: warnings(stage) == {Caution.AGENT_UNREACHABLE})
         assert state(stage).failed[CheckKind.AGENT].failure.text == "reboot"
         report[0] = b"up ready\n"
-        async with await asyncio.start_server(answer, FIRST, port):
-            await until_answered(stage, ADDRESSES)
+        await run_agent_until(ADDRESSES)
 
 
 async def test_a_command_removes_its_node_and_a_hung_one_holds_nothing_up(tmp_path, monkeypatch):
