@@ -51,7 +51,7 @@ _MIN_GAP_SECONDS: Final = 10.0
 # The first probes start at this spacing, but all within a second, so that startup stays fast.
 _SPREAD_SECONDS: Final = 0.002
 _SPREAD_STARTS: Final = 500
-# The second runs of the other checks spread out by this much per target, up to their interval.
+# After its first pass, a check other than the fast one runs early by up to this much per target.
 _STAGGER_SECONDS: Final = 0.02
 _POLL_SECONDS: Final = 1.0
 # An event loop stall of at least this length is not counted toward the age of verdicts.

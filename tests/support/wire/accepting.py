@@ -1,4 +1,4 @@
-"""Helpers for test servers that close every connection, however abruptly they stop."""
+"""Helpers with which a test server closes every connection, however abruptly it stops."""
 
 import asyncio
 from collections.abc import Callable, Coroutine
@@ -37,6 +37,7 @@ async def stop_listening(*servers: asyncio.Server) -> None:
     for server in servers:
         for listener in server.sockets:
             asyncio.get_running_loop().remove_reader(listener.fileno())
+    # A connection needs up to three iterations to get its transport, reach its handler and close.
     for _ in range(4):
         await asyncio.sleep(0)
     for server in servers:
