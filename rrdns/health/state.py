@@ -316,3 +316,22 @@ def overridden(
 def with_fast(state: TargetState, fast: CheckState) -> TargetState:
     """Return the state with another state of its fast check, not yet assessed."""
     return replace(state, checks={**state.checks, CheckKind.FAST: fast})
+
+
+def reset(state: TargetState, now: float, settings: ProbeSettings) -> TargetState:
+    """Return the state without its past, for a node that was changed on purpose.
+
+    A target that is in rotation stays there, and any other is pending. Drains stay in force.
+    """
+    old = state.assessment
+    kept = {CheckKind.AGENT: old.is_draining, CheckKind.FAST: state.fast.verdict is Verdict.UP}
+    fresh = TargetState(
+        state.since,
+        old._replace(is_pending=not (old.counts_as_healthy or old.is_full)),
+        {kind: check if kept.get(kind) else UNCHECKED for kind, check in state.checks.items()},
+        # Senders see an invalid certificate, whatever rrdns has forgotten.
+        state.certificates,
+        override=state.override,
+        override_at=now,
+    )
+    return assessed(fresh, now, settings)
