@@ -45,7 +45,8 @@ def observe(load: Load, result: ProbeResult, now: float, *, was_up: bool) -> Loa
     """Return the load record after a fast-check result; IDLE if no recent 421 remains."""
     if load.recovered_at is not None and now - load.recovered_at > _BUSY_SECONDS:
         load = load._replace(recovered_at=None)
-    if result.reason is Reason.BUSY and result.code == _SERVICE_NOT_AVAILABLE:
+    is_refused = result.reason is Reason.BUSY and result.code == _SERVICE_NOT_AVAILABLE
+    if is_refused and not result.is_dead_milter:
         passed_at = now if was_up and load.passed_at is None else load.passed_at
         return Load(True, passed_at, load.recovered_at)
     if not result.ok:

@@ -325,6 +325,9 @@ class TlsSession:
     lifetime_seconds: float | None = None
 
 
+_DEAD_MILTER: Final = "Service unavailable - try again later"
+
+
 @dataclass(frozen=True)
 class ProbeResult:
     """The result of one probe: the phase that failed, and the seconds of each phase it reached.
@@ -337,6 +340,7 @@ class ProbeResult:
       (None if that was not determined).
     - `tested` lists the SMTP steps, test messages or other checks that the result proves.
     - `memory` replaces the target's memory, if the transaction has added to it.
+    - `by_memory`: the failure or the warning rests on what the node used to accept or reject.
     """
 
     reason: Reason
@@ -350,6 +354,7 @@ class ProbeResult:
     warning: CheckWarning | None = None
     tested: tuple[str, ...] = ()
     memory: Memory | None = None
+    by_memory: bool = False
 
     @property
     def ok(self) -> bool:
@@ -367,6 +372,11 @@ class ProbeResult:
     def is_unfit(self) -> bool:
         """Whether the target failed only because a certificate is not valid for some host."""
         return self.reason is Reason.TLS and bool(self.tlsa or self.verified)
+
+    @property
+    def is_dead_milter(self) -> bool:
+        """Whether this is the 421 of Postfix with `milter_default_action = shutdown`."""
+        return self.code == 421 and (self.text or "").endswith(_DEAD_MILTER)
 
 
 class Verdict(StrEnum):
