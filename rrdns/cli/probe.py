@@ -4,6 +4,7 @@ import asyncio
 import ipaddress
 import sys
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from typing import Any, NamedTuple
 
 import click
@@ -12,14 +13,15 @@ from rrdns.cli import client
 from rrdns.cli.completion import complete_nodes
 from rrdns.cli.options import config_option, json_option, print_json
 from rrdns.config.files.loader import load
+from rrdns.health.state import new_state
 from rrdns.model.errors import RrdnsError
-from rrdns.model.targets import Caution, Check, CheckKind, Memory, ProbeResult, Target
+from rrdns.model.targets import Check, CheckKind, Memory, ProbeResult, Target
 from rrdns.prober.agent_check import check_agent
 from rrdns.prober.certificate_check import probe_hosts
 from rrdns.prober.command_check import CommandRunner, check_command
 from rrdns.prober.helo_name import full_host_name
 from rrdns.prober.probe import Transcript
-from rrdns.prober.transaction_check import as_rejecting_all_mail, transact
+from rrdns.prober.transaction_check import check_transaction
 from rrdns.web.check_results import result_sentence
 from rrdns.web.targets import ConfiguredTargets, Subject, checked, read_document
 from rrdns.web.words import tested_text
@@ -122,7 +124,7 @@ async def run_checks(
         node["address"]: Memory(
             refused=frozenset(node.get("refused_samples", ())),
             control="control" in node.get("accepted_before", ()) or None,
-            postmaster="postmaster" in node.get("accepted_before", ()) or None,
+            postmaster="postmaster" in node.get("accepted_before", ()),
         )
         for node in (status["nodes"] if status else ())
     }
@@ -148,9 +150,9 @@ async def _check(
     # As in the server, skip the transaction check if the fast check failed.
     if settings.transaction and all(each.result.ok for each in probed):
         lines = []
-        result = await transact(target, memory, helo, lines)
-        if result.warning is not None and result.warning.caution is Caution.CONTROL_REJECTED:
-            result = as_rejecting_all_mail(result)
+        state = replace(new_state(settings, 0.0), memory=memory)
+        result = await check_transaction(target, state, helo, dict, lines)
+        result = result.suspected if result.suspected and result.by_memory else result
         probed.append(CheckRun(CheckKind.TRANSACTION, result, lines))
     if settings.agent:
         lines = []

@@ -12,6 +12,7 @@ from typing import Final, NamedTuple
 from rrdns.health.slowdown import Slowdown, next_slowdown, slowed_seconds
 from rrdns.model.targets import (
     TRANSACTION_PHASES,
+    Caution,
     Check,
     CheckKind,
     ProbeResult,
@@ -78,7 +79,7 @@ class CheckState:
 
     - `successes` and `failures` count consecutive results. One of them is always 0.
     - `failure` is the result that holds the check down. It is None for any other verdict, and may
-      be None after a restart.
+      be None after a restart. Another kind of failure does not replace that of a dead filter.
     - `last` is the latest result, even if it could not tell. `last_at` is its time.
     - `renewed_at` is the time of the latest success or failure; None after the verdict has expired.
     """
@@ -129,9 +130,12 @@ def after_result(check: CheckState, result: ProbeResult, now: float, rules: Rule
     if has_passed or result.reason.is_failure:
         fall = 1 if _is_confirmed(result) else rules.fall
         check = counted(check, has_passed=has_passed, fall=fall, rise=rules.rise)
-        failure = check.failure if has_passed else result
-        failure = failure if check.verdict is Verdict.DOWN else None
-        check = replace(check, failure=failure, renewed_at=now)
+        if check.verdict is not Verdict.DOWN:
+            check = replace(check, failure=None, renewed_at=now)
+        elif has_passed:
+            check = replace(check, renewed_at=now)
+        elif _is_unfiltered(result) or not _is_unfiltered(check.failure):
+            check = replace(check, failure=result, renewed_at=now)
     elif check.failure is not None and _disproves(result, check.failure):
         check = UNCHECKED
     elif not rules.keeps_verdict:
@@ -162,19 +166,24 @@ def _is_confirmed(result: ProbeResult) -> bool:
     return result.reason in _CONFIRMED_REASONS
 
 
+def _is_unfiltered(result: ProbeResult | None) -> bool:
+    return result is not None and result.reason is Reason.UNFILTERED
+
+
 def _disproves(result: ProbeResult, failure: ProbeResult) -> bool:
     """Return whether an inconclusive `result` shows that an earlier `failure` is over.
 
-    It does if the node now gives a policy reply (greylisting or 5xx) at the SMTP step that failed,
-    or at a later one. A rate limit shows only that the node accepts connections again.
+    A harmless failure lasts only while transactions show it. A rejection lasts until one reaches
+    the same SMTP step again, and a dead filter until the check passes. A rate limit shows only that
+    the node accepts connections again, and a stall that other nodes share shows nothing.
     """
     if result.reason is Reason.RATE_LIMITED:
         return failure.phase == "connect"
-    is_policy = result.reason is Reason.GREYLISTED or (result.code or 0) >= 500
     phases = TRANSACTION_PHASES
-    if not is_policy or failure.reason is Reason.UNFILTERED or result.phase not in phases:
+    is_slow = result.warning is not None and result.warning.caution is Caution.SLOW
+    if result.phase not in phases or is_slow or _is_unfiltered(failure):
         return False
-    return failure.phase not in phases[phases.index(result.phase) + 1 :]
+    return not (failure.is_rejection and failure.phase in phases[phases.index(result.phase) + 1 :])
 
 
 def pace_seconds(check: CheckState, rules: Rules, *, must_pass: bool) -> float:

@@ -40,6 +40,7 @@ class Flaps(NamedTuple):
     - `returned_at` is when it last came up, or when its last hold ended.
     - `holds` counts consecutive holds.
     - `held_until` is when the current hold ends if no further check fails.
+    - `before_fall` is this record as it would be without the latest fall.
     """
 
     down_since: float | None = None
@@ -49,6 +50,7 @@ class Flaps(NamedTuple):
     returned_at: float | None = None
     holds: int = 0
     held_until: float | None = None
+    before_fall: "Flaps | None" = None
 
     @property
     def is_flapping(self) -> bool:
@@ -76,6 +78,9 @@ def observe(flaps: Flaps, seen: Observation, now: float, settings: ProbeSettings
     flaps = _aged(flaps, now, settings)
     was_down = flaps.down_since is not None
     if seen.is_down and not was_down:
+        glitches = flaps.glitches[:-1] if flaps.is_failing else flaps.glitches
+        before_fall = flaps._replace(is_failing=False, glitches=glitches, before_fall=None)
+        flaps = flaps._replace(before_fall=before_fall)
         flaps = flaps._replace(down_since=now, falls=(*flaps.falls[1 - _ALERT_FALLS :], now))
         if len(flaps.glitches) >= max(2, settings.fall):
             flaps = _hold_for_glitches(flaps, now, settings)
@@ -123,7 +128,7 @@ def _aged(flaps: Flaps, now: float, settings: ProbeSettings) -> Flaps:
         flaps.returned_at is not None
         and now - flaps.returned_at > _SOON_HOLDS * _first_hold_seconds(settings)
     ):
-        flaps = flaps._replace(returned_at=None, holds=0)
+        flaps = flaps._replace(returned_at=None, holds=0, before_fall=None)
     window = _WINDOW_INTERVALS * settings.interval_seconds
     return flaps._replace(
         falls=tuple(at for at in flaps.falls if now - at <= _ALERT_SECONDS),

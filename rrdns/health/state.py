@@ -131,18 +131,19 @@ def step(
     state = replace(state, checks=checks, memory=result.memory or state.memory)
     if check.verdict is Verdict.UP and kind in state.owed:
         state = replace(state, must_pass=state.must_pass - {kind})
+    # Load and flap damping read the new verdict, and the final assessment includes what they find.
     state = assessed(state, now, settings)
-    assessment = state.assessment
-    if assessment.verdict is Verdict.DOWN and before.verdict is not Verdict.DOWN:
-        state = replace(state, memory=_asking_again(state.memory))
     if kind is CheckKind.FAST:
-        was_up = assessment.verdict is Verdict.UP
+        was_up = state.verdict is Verdict.UP
         state = replace(
             state,
             certificates=_certificates(state.certificates, result, settings),
             load=load.observe(state.load, result, now, was_up=was_up),
         )
-    return assessed(_through_drain(before, damped(state, result, now, settings)), now, settings)
+    state = damped(state, result, now, settings)
+    if not (before.is_drained or state.is_drained):
+        return state
+    return assessed(_through_drain(before, state, settings), now, settings)
 
 
 def damped(
@@ -159,18 +160,21 @@ def damped(
     return assessed(replace(state, flaps=flaps), now, settings)
 
 
-def _through_drain(before: TargetState, state: TargetState) -> TargetState:
+def _through_drain(before: TargetState, state: TargetState, settings: ProbeSettings) -> TargetState:
     """Note during a drain which checks can tell; at its end, discard what they have shown.
 
     The node was probably restarted or changed, so it is pending until all checks have run anew. A
-    check that could not tell before either only needs a result.
+    check that was already inconclusive only needs a result. So does the default transaction check,
+    which a working node may refuse.
     """
     if state.is_drained:
-        working = (
+        working = {
             kind
             for kind, check in state.checks.items()
             if check.verdict is Verdict.UP and check.slowdown is None
-        )
+        }
+        if settings.transaction and settings.transaction.is_implicit:
+            working.discard(CheckKind.TRANSACTION)
         return replace(state, must_pass=state.must_pass.union(working))
     if not before.is_drained:
         return state
@@ -182,12 +186,8 @@ def _through_drain(before: TargetState, state: TargetState) -> TargetState:
         for kind, check in state.checks.items()
     }
     assessment = state.assessment._replace(is_pending=True)
-    return replace(state, checks=checks, assessment=assessment, memory=_asking_again(state.memory))
-
-
-def _asking_again(memory: Memory) -> Memory:
-    """Return the memory without the reasons not to ask for the postmaster."""
-    return Memory(memory.refused, memory.accepted, memory.control, memory.postmaster or None)
+    memory = state.memory._replace(postmaster_paused_until=float("-inf"))
+    return replace(state, checks=checks, assessment=assessment, memory=memory)
 
 
 def _certificates(
@@ -257,6 +257,7 @@ def configured(state: TargetState, settings: ProbeSettings, now: float) -> Targe
     samples = settings.transaction.samples if settings.transaction else ()
     memory = state.memory._replace(
         refused=state.memory.refused.intersection(samples),
+        accepted=state.memory.accepted.intersection(samples),
         control=state.memory.control if samples else None,
     )
     must_pass = state.must_pass.intersection(checks)
@@ -310,7 +311,14 @@ def overridden(
 ) -> TargetState:
     """Return the state after an operator has set or lifted an override; it ends flap damping."""
     after = replace(state, override=override, override_at=now, flaps=STEADY)
-    return assessed(_through_drain(state, after), now, settings)
+    return assessed(_through_drain(state, after, settings), now, settings)
+
+
+def outvoted(state: TargetState, now: float, settings: ProbeSettings) -> TargetState:
+    """Return the state after the cluster has outvoted its latest outage, which was no flapping."""
+    if state.verdict is Verdict.DOWN:
+        return state
+    return assessed(replace(state, flaps=state.flaps.before_fall or STEADY), now, settings)
 
 
 def with_fast(state: TargetState, fast: CheckState) -> TargetState:

@@ -1,8 +1,7 @@
 """Judges a transaction check: the node refuses mail, stalls, or does not filter.
 
 A rejected sample proves a working filter only beside the control, a harmless message with the same
-envelope and headers that the node accepts. The default check sends no message, but asks for the
-postmaster, because a proxy such as nginx answers everything before RCPT TO itself.
+envelope and headers that the node accepts. `postmaster.py` judges the default check.
 """
 
 import re
@@ -31,11 +30,11 @@ Replies = Mapping[str, ProbeResult]
 _SHALLOW_CHECKS: Final = frozenset({Check.NONE, Check.TCP, Check.BANNER})
 # rspamd sends this reply text both for greylisting and when a scanner has failed.
 _RSPAMD_SOFT_REJECT: Final = "4.7.1 Try again later"
-_TO_MAIL: Final = ("tcp", "banner", "ehlo", "mail")
-_TO_RCPT: Final = (*_TO_MAIL, "rcpt")
-# The pauses before a node that defers mail for the postmaster is asked again. They grow quickly,
-# because fail2ban counts such replies in the node's log.
-_POSTMASTER_PAUSES_SECONDS: Final = (0.0, 300.0, 1200.0, 3600.0)
+TO_MAIL: Final = ("tcp", "banner", "ehlo", "mail")
+TO_RCPT: Final = (*TO_MAIL, "rcpt")
+_CLOSING: Final = 421
+# Without a scanner, a filter may take many seconds for each message.
+_QUICK_SECONDS: Final = 1.0
 _SENDER_ADVICE: Final = (
     "set a `sender` whose SPF record lists the name servers, so that DMARC passes"
 )
@@ -44,10 +43,12 @@ _ABOUT_SENDER: Final = re.compile(r"\b(?:spf|dmarc|sender)\b", re.IGNORECASE)
 _ABOUT_NAME: Final = re.compile(r"\b(?:helo|ehlo|ptr|rdns|reverse|hostname)\b", re.IGNORECASE)
 
 
-def judge_reply(reply: ProbeResult, settings: TransactionSettings, check: Check) -> ProbeResult:
+def judge_reply(
+    reply: ProbeResult, settings: TransactionSettings, check: Check = Check.EHLO
+) -> ProbeResult:
     """Return the result of a transaction that ended with this reply; `check` is the fast check."""
     if reply.ok:
-        return replace(reply, tested=_TO_RCPT if settings.recipient else _TO_MAIL)
+        return replace(reply, tested=TO_RCPT if settings.recipient else TO_MAIL)
     if reply.reason is Reason.RATE_LIMITED:
         return reply
     if reply.reason is Reason.GREYLISTED:
@@ -83,46 +84,6 @@ def _reply_text(reply: ProbeResult) -> str:
     return " ".join(str(word) for word in words if word)
 
 
-# --- the default check ----------------------------------------------------------------------------
-
-
-def asks_for_postmaster(memory: Memory, now: float) -> bool:
-    """Return whether the default check goes on to RCPT TO:<postmaster> this time."""
-    return memory.postmaster is not False and now >= memory.postmaster_paused_until
-
-
-def judge_default(
-    reply: ProbeResult, settings: TransactionSettings, check: Check, memory: Memory, now: float
-) -> ProbeResult:
-    """Return the result of the default check, which started at `now`.
-
-    Only a 4xx reply fails it. For the postmaster, the node must have accepted that address before.
-    """
-    result = judge_reply(reply, settings, check)
-    if reply.ok and asks_for_postmaster(memory, now):
-        memory = memory._replace(postmaster=True, postmaster_warning=None)
-        return replace(result, tested=_TO_RCPT, memory=memory)
-    if reply.ok:
-        return replace(result, warning=memory.postmaster_warning)
-    has_failed = reply.reason is Reason.BUSY and memory.postmaster
-    if reply.phase != "rcpt" or has_failed or reply.reason in (Reason.TIMEOUT, Reason.RATE_LIMITED):
-        return result
-    if reply.reason is Reason.REJECTED:
-        memory = memory._replace(postmaster=False, postmaster_warning=None)
-    else:
-        caution = Caution.GREYLISTED if reply.reason is Reason.GREYLISTED else Caution.INCONCLUSIVE
-        answer = f"{reply.code} {reply.text}" if reply.code else "no valid reply"
-        text = f"RCPT TO:<postmaster> got {answer}; if real mail arrives, set a test `recipient`"
-        pauses = _POSTMASTER_PAUSES_SECONDS
-        memory = memory._replace(
-            postmaster_warning=CheckWarning(caution, text),
-            postmaster_paused_until=now + pauses[min(memory.postmaster_deferrals, len(pauses) - 1)],
-            postmaster_deferrals=memory.postmaster_deferrals + 1,
-        )
-    passed = replace(reply, reason=Reason.OK, phase=None, tested=_TO_MAIL)
-    return replace(passed, warning=memory.postmaster_warning, memory=memory)
-
-
 # --- test messages --------------------------------------------------------------------------------
 
 
@@ -149,52 +110,42 @@ def sending_order(settings: TransactionSettings) -> list[str]:
 
 
 def goes_on(replies: Replies, settings: TransactionSettings, memory: Memory) -> bool:
-    """Return whether to send the next sample; after a failure, that would delay the failover."""
+    """Return whether to send the next sample; after a slow failure, that delays the failover."""
     *_, (name, reply) = replies.items()
     if name == CONTROL:
         is_hung = reply.reason is Reason.BUSY and memory.control and is_slow(reply, settings)
         return is_answered(reply) and not is_hung
     if is_accepted(reply):
-        return not (name in memory.refused and memory.control and settings.removes_unfiltered)
+        is_new_failure = name in memory.refused - memory.accepted and settings.removes_unfiltered
+        return not is_new_failure or reply.seconds.get("message", 0.0) <= _QUICK_SECONDS
     return reply.ok or (is_answered(reply) and is_accepted(replies[CONTROL]))
 
 
 def judge_messages(
     replies: Replies, settings: TransactionSettings, check: Check, memory: Memory
 ) -> ProbeResult:
-    """Return the result of a transaction with test messages.
+    """Return the result of a transaction with test messages, by the node's own past.
 
-    A node that has begun to reject the control gets the warning `control_rejected`. The caller
-    makes that a failure if other nodes accept the control.
+    If only other nodes can show whether the node is broken, the result has a `suspected` failure.
     """
-    control, before = replies[CONTROL], memory
-    has_control = is_accepted(control)
-    if has_control and memory.control is False:
-        # The earlier refusals were those of a node that rejected every message of this check.
-        memory = memory._replace(refused=frozenset())
+    control = replies[CONTROL]
     samples = {name: replies[name] for name in settings.samples if name in replies}
-    accepted = [name for name, reply in samples.items() if is_accepted(reply)]
-    refused = [name for name, reply in samples.items() if _is_refusal(reply, control)]
-    result = judge_reply(control, settings, check)
-    if samples:
-        undecided = [name for name in samples if name not in (*accepted, *refused)]
-        reply = replace(control, reason=Reason.OK, phase=None)
-        if undecided:
-            reply = samples[undecided[0]]
-            # Without a control, rspamd's reply means a dead scanner if the node ever had one.
-            has_lost_scanner = not has_control and undecided[0] in memory.refused
-            if reply.text == _RSPAMD_SOFT_REJECT and not has_lost_scanner:
-                reply = replace(reply, reason=Reason.GREYLISTED)
-        result = judge_reply(reply, settings, check)
-        if not result.reason.is_failure:
-            result = _with_findings(result, control, accepted, settings, memory)
-    # One deferral of a sample that the node normally accepts may be a passing fault, not a filter.
-    learned = (name for name in refused if samples[name].ok or name not in before.accepted)
-    memory = memory._replace(refused=memory.refused.union(learned), accepted=frozenset(accepted))
-    if samples:
-        memory = memory._replace(control=has_control or bool(memory.control))
-    tested = (*result.tested, CONTROL, *refused) if has_control and result.ok else result.tested
-    return replace(result, tested=tested, memory=memory)
+    if not samples:
+        return judge_reply(control, settings, check)
+    accepted = tuple(name for name, reply in samples.items() if is_accepted(reply))
+    refused = tuple(name for name, reply in samples.items() if _is_refusal(reply, control))
+    reply = replace(control, reason=Reason.OK, phase=None)
+    if undecided := [name for name in samples if name not in (*accepted, *refused)]:
+        reply = samples[undecided[0]]
+        # Without a control, rspamd's reply means a dead scanner if the node ever had one.
+        has_lost_scanner = not is_accepted(control) and undecided[0] in memory.refused
+        if reply.text == _RSPAMD_SOFT_REJECT and not has_lost_scanner:
+            reply = replace(reply, reason=Reason.GREYLISTED)
+    result = judge_reply(reply, settings, check)
+    if result.ok and is_accepted(control):
+        result = replace(result, tested=(*result.tested, CONTROL, *refused))
+    memory = _learned(memory, accepted, refused, has_control=is_accepted(control))
+    return _with_findings(replace(result, memory=memory), control, accepted, settings, memory)
 
 
 def _is_refusal(reply: ProbeResult, control: ProbeResult) -> bool:
@@ -202,31 +153,74 @@ def _is_refusal(reply: ProbeResult, control: ProbeResult) -> bool:
     if reply.ok:
         return not is_accepted(reply)
     is_deferred = reply.reason is Reason.BUSY and reply.phase == "message"
-    return is_deferred and reply.text != _RSPAMD_SOFT_REJECT and is_accepted(control)
+    is_about_sample = reply.code != _CLOSING and reply.text != _RSPAMD_SOFT_REJECT
+    return is_deferred and is_about_sample and is_accepted(control)
+
+
+def _learned(
+    memory: Memory, accepted: Collection[str], refused: Collection[str], *, has_control: bool
+) -> Memory:
+    """Return the memory after a transaction in which the node accepted and refused these samples.
+
+    Refusals beside a refused control prove nothing. They are kept only until the node has shown
+    what it really filters, because until then nothing else reveals that its filter has died.
+    """
+    if memory.control and not has_control:
+        return memory
+    known = memory.refused
+    if has_control and memory.control is False and (refused or not known):
+        memory = memory._replace(control=True)
+        known = frozenset()
+    elif memory.control is None:
+        memory = memory._replace(control=has_control)
+    # One refusal of a sample that the node normally accepts may be a passing fault, not a filter.
+    return memory._replace(
+        refused=known.union(name for name in refused if name not in memory.accepted),
+        accepted=memory.accepted.difference(refused).union(accepted),
+    )
 
 
 def _with_findings(
     result: ProbeResult,
     control: ProbeResult,
-    accepted: Collection[str],
+    accepted: tuple[str, ...],
     settings: TransactionSettings,
     memory: Memory,
 ) -> ProbeResult:
     """Return the result with the gravest finding about the control and the accepted samples."""
-    if missed := [name for name in accepted if name in memory.refused]:
-        text = f"accepted {_names(missed)}, which it used to reject"
-        if settings.removes_unfiltered:
-            return ProbeResult(Reason.UNFILTERED, "message", 250, text, result.seconds, result.tls)
-        return replace(result, warning=CheckWarning(Caution.UNFILTERED, text))
+    if missed := tuple(name for name in accepted if name in memory.refused):
+        result = replace(result, by_memory=True)
+        return _unfiltered(result, missed, "which it used to reject", settings)
     if result.ok and not is_accepted(control):
-        return replace(result, warning=_control_warning(control, memory))
-    if accepted:
+        warning = _control_warning(control, memory)
+        if warning.caution is Caution.GREYLISTED:
+            return replace(result, warning=warning)
+        failure = replace(result, reason=Reason.REFUSES_MAIL, phase="message", tested=())
+        # If the node refuses all mail, its refusals of the samples have taught nothing.
+        failure = replace(failure, memory=None)
+        return replace(result, warning=warning, suspected=failure, by_memory=bool(memory.control))
+    if accepted and not result.reason.is_failure:
         text = (
             f"has never rejected {_names(accepted)}, so the filter may not be working: check the"
             " filter and the test recipient"
         )
-        return replace(result, warning=CheckWarning(Caution.NEVER_REFUSED, text))
+        suspected = None
+        if len(accepted) == len(settings.samples):
+            suspected = _unfiltered(result, accepted, "unlike the other nodes", settings)
+        warning = CheckWarning(Caution.NEVER_REFUSED, text)
+        return replace(result, warning=warning, suspected=suspected)
     return result
+
+
+def _unfiltered(
+    result: ProbeResult, missed: tuple[str, ...], evidence: str, settings: TransactionSettings
+) -> ProbeResult:
+    text = f"accepted {_names(missed)}, {evidence}"
+    result = replace(result, missed=missed)
+    if settings.removes_unfiltered:
+        result = replace(result, reason=Reason.UNFILTERED, phase="message", code=250, text=text)
+        return replace(result, warning=None, tested=())
+    return replace(result, warning=CheckWarning(Caution.UNFILTERED, text))
 
 
 def _control_warning(control: ProbeResult, memory: Memory) -> CheckWarning:

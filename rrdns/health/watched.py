@@ -3,6 +3,7 @@
 Times are arguments, in seconds of one monotonic clock.
 """
 
+from collections.abc import Iterable
 from dataclasses import dataclass, field, replace
 from typing import Final
 
@@ -25,8 +26,6 @@ _RETURN_SHARE: Final = 0.95
 # that the second probe still starts within `fast_interval`.
 _OVERDUE_SHARE: Final = 0.8
 
-# The error text for a connection that this machine's own firewall rejected.
-REFUSED_HERE: Final = "this machine's own firewall refuses the packets"
 # The start time of the latest passing check, by address family: True for IPv6, False for IPv4.
 Passed = dict[bool, float]
 
@@ -35,6 +34,7 @@ Passed = dict[bool, float]
 class WatchedTarget:
     """A target, the nodes that use it (as log text), and its state.
 
+    - `addresses` counts the addresses that its node has in the same family.
     - `quiet_since` is the time of the last probe result, moved forward by any time spent queued.
     - `void_since` is when event loop stalls began to cause results to be discarded.
     - `refused_since` is when the local firewall began to reject the probes.
@@ -47,6 +47,7 @@ class WatchedTarget:
     used_by: str
     state: TargetState
     quiet_since: float
+    addresses: int = 1
     void_since: float | None = None
     refused_since: float | None = None
     passed_probe_started: float = float("-inf")
@@ -63,6 +64,12 @@ class WatchedTarget:
     def node(self) -> str:
         """The name of the first node that uses the target, or else its address."""
         return self.used_by.partition("/")[0] or self.target.address
+
+    def other_nodes(self, everyone: "Iterable[WatchedTarget]") -> dict[Target, TargetState]:
+        """Return one target of each other node and family, if possible one that is up."""
+        others = sorted(everyone, key=lambda one: one.state.verdict is Verdict.UP)
+        chosen = {(one.node, one.target.family): one for one in others if one.node != self.node}
+        return {one.target: one.state for one in chosen.values()}
 
     def is_overdue(self, probing_seconds: float) -> bool:
         """Return whether a probe is so much slower than the last one that a second should start.
@@ -85,7 +92,7 @@ class WatchedTarget:
         timeout.
         """
         is_ipv6 = ":" in self.target.probed
-        if result.reason is not Reason.LOCAL or result.text != REFUSED_HERE:
+        if not result.is_firewalled:
             self.refused_since = None
             if result.ok:
                 passed[is_ipv6] = now - sum(result.seconds.values())

@@ -8,7 +8,7 @@ from collections.abc import Mapping
 from enum import Enum, auto
 from typing import Final, NamedTuple
 
-from rrdns.model.targets import TargetKey, Verdict
+from rrdns.model.targets import CheckKind, TargetKey, Verdict
 
 
 class Failure(Enum):
@@ -47,6 +47,22 @@ class Harm(Enum):
     CERTAIN = auto()
 
 
+class Evidence(NamedTuple):
+    """What one server's checks of a target have shown, for the vote in a cluster.
+
+    Both sets have *subjects*. A subject is the name of a check, or of a part of the transaction
+    check: "mail", "rcpt", "control" or a sample. One that is in neither set cannot be judged.
+    """
+
+    passed: frozenset[str] = frozenset()
+    failed: frozenset[str] = frozenset()
+
+
+def check_of(subject: str) -> CheckKind:
+    """Return the check that a subject of `Evidence` belongs to."""
+    return next((kind for kind in CheckKind if kind == subject), CheckKind.TRANSACTION)
+
+
 class Assessment(NamedTuple):
     """What the checks of one target amount to. Without a verdict, it counts as healthy.
 
@@ -56,28 +72,32 @@ class Assessment(NamedTuple):
     - `is_certain`: this server's current results prove the verdict, so it may vote with it. For UP,
       every check must have passed: one that cannot tell is no pass.
     - `is_pending`: it must pass its checks before it gets mail, unless no other address is healthy.
+    - `is_awaited`: it is pending, and not every check has a result yet.
     - `is_unchecked`: it has no verdict, because this machine cannot send its health checks.
     - `is_draining`: its agent asks for a drain.
     - `is_full`: it fails only with 421, and passed a check in the last minute.
     - `was_busy`: it recovered from a 421 in the last minutes, which is a sign of load.
     - `is_damped`: flap damping asks for its removal from DNS.
     - `invalid_for` names the hosts (without the final dot) that its certificate is not valid for.
+    - `evidence` has the details of the vote; it is empty if everything has passed.
     """
 
     verdict: Verdict = Verdict.UNKNOWN
     failures: frozenset[Failure] = frozenset()
     is_certain: bool = False
     is_pending: bool = False
+    is_awaited: bool = False
     is_unchecked: bool = False
     is_draining: bool = False
     is_full: bool = False
     was_busy: bool = False
     is_damped: bool = False
     invalid_for: frozenset[str] = frozenset()
+    evidence: Evidence = Evidence()
 
     @property
     def vote(self) -> Verdict | None:
-        """This server's vote in a cluster, or None to abstain."""
+        """This server's vote on all checks together, or None if it cannot judge them all."""
         return self.verdict if self.is_certain else None
 
     @property

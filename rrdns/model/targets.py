@@ -287,20 +287,22 @@ class CheckWarning(NamedTuple):
 class Memory(NamedTuple):
     """What earlier transactions have shown about a target.
 
-    - `refused` are the samples that it has ever refused, `accepted` those that it took last time.
+    - `refused` are the samples that it must refuse, because it has done so before. `accepted` are
+      those that it took last time.
     - `control` is True once it has accepted the control message, False if it has only refused it.
-    - `postmaster` is True if it has accepted that recipient, False if it has answered 5xx.
-    - The other fields hold the warning, the pause (monotonic seconds) and the count of the times
-      that it has deferred that recipient without failing the check.
+    - `null_sender` and `postmaster` are True once it has accepted these in the default check.
+    - The other fields hold the warning, the pause and the latest times (monotonic seconds) of its
+      refusals of the postmaster.
     """
 
     refused: frozenset[str] = frozenset()
     accepted: frozenset[str] = frozenset()
     control: bool | None = None
-    postmaster: bool | None = None
+    null_sender: bool = False
+    postmaster: bool = False
     postmaster_warning: CheckWarning | None = None
     postmaster_paused_until: float = float("-inf")
-    postmaster_deferrals: int = 0
+    postmaster_refused_at: tuple[float, ...] = ()
 
     @property
     def accepted_before(self) -> list[str]:
@@ -341,6 +343,9 @@ class ProbeResult:
     - `tested` lists the SMTP steps, test messages or other checks that the result proves.
     - `memory` replaces the target's memory, if the transaction has added to it.
     - `by_memory`: the failure or the warning rests on what the node used to accept or reject.
+    - `missed` are the samples that the node accepted, and should have refused.
+    - `suspected` is the failure that this result becomes if another node passes the same check.
+    - `is_firewalled`: this machine's own firewall rejected the connection.
     """
 
     reason: Reason
@@ -355,6 +360,9 @@ class ProbeResult:
     tested: tuple[str, ...] = ()
     memory: Memory | None = None
     by_memory: bool = False
+    missed: tuple[str, ...] = ()
+    suspected: "ProbeResult | None" = None
+    is_firewalled: bool = False
 
     @property
     def ok(self) -> bool:
@@ -372,6 +380,11 @@ class ProbeResult:
     def is_unfit(self) -> bool:
         """Whether the target failed only because a certificate is not valid for some host."""
         return self.reason is Reason.TLS and bool(self.tlsa or self.verified)
+
+    @property
+    def is_rejection(self) -> bool:
+        """Whether the target failed with a 5xx reply, which makes mail bounce."""
+        return self.reason.is_failure and (self.code or 0) >= 500
 
     @property
     def is_dead_milter(self) -> bool:

@@ -16,7 +16,16 @@ from contextlib import suppress
 from rrdns.health.state import TargetState
 from rrdns.model.targets import CheckKind, TargetKey
 from rrdns.prober.command_check import MAX_COMMANDS
-from rrdns.prober.messages import Channel, Line, Overridden, ProbeNow, Report, Request, Watch
+from rrdns.prober.messages import (
+    Channel,
+    Line,
+    Outvoted,
+    Overridden,
+    ProbeNow,
+    Report,
+    Request,
+    Watch,
+)
 from rrdns.prober.scheduler import Scheduler
 from rrdns.process.descriptors import allow
 from rrdns.process.signals import ignore_signals
@@ -57,6 +66,8 @@ class Checker:
                 self._scheduler.check_anew(target)
             case ProbeNow(target):
                 self._scheduler.probe_now(target)
+            case Outvoted(target):
+                self._scheduler.note_outvoted(target)
             case Overridden(overrides, at):
                 self._scheduler.set_overrides(overrides, at)
             case _:

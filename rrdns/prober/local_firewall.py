@@ -18,7 +18,8 @@ from contextlib import suppress
 from typing import Final
 
 from rrdns.dns.client.own_addresses import is_local
-from rrdns.health.watched import REFUSED_HERE
+
+_REFUSED_HERE: Final = "this machine's own firewall refuses the packets"
 
 # Fields of struct tcp_info (linux/tcp.h, whose offsets are stable): tcpi_state, tcpi_retrans
 # (retransmissions in flight) and tcpi_total_retrans (attempted retransmissions).
@@ -98,10 +99,10 @@ def refusal(sock: socket.socket, number: int, peer: tuple[str, int]) -> OSError:
         sender = socket.inet_ntop(sock.family, queued_error[_SENDERS[sock.family]])
         is_vague = _ERROR.unpack_from(queued_error) in _NOBODY_THERE
         if is_local(sender) and (not is_vague or _is_refused_here(peer)):
-            return OSError(errno.ECOMM, REFUSED_HERE)
+            return OSError(errno.ECOMM, _REFUSED_HERE)
         return OSError(errno.EHOSTUNREACH, error.strerror)
     if number == errno.ECONNREFUSED and not is_local(peer[0]) and _is_refused_here(peer):
-        return OSError(errno.ECOMM, REFUSED_HERE)
+        return OSError(errno.ECOMM, _REFUSED_HERE)
     return error
 
 

@@ -57,7 +57,14 @@ class Overridden:
     at: float
 
 
-Request = Watch | ProbeNow | Overridden
+@dataclass(frozen=True, slots=True)
+class Outvoted:
+    """The server's notice that the cluster has outvoted the latest outage of a target."""
+
+    target: TargetKey
+
+
+Request = Watch | ProbeNow | Overridden | Outvoted
 
 
 @dataclass(frozen=True, slots=True)

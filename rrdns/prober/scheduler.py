@@ -25,12 +25,23 @@ from rrdns.health.state import (
     expired,
     new_state,
     next_seconds,
+    outvoted,
     overridden,
     step,
     with_fast,
 )
 from rrdns.health.watched import Passed, WatchedTarget
-from rrdns.model.targets import CheckKind, ProbeResult, Reason, Target, TargetKey, Verdict
+from rrdns.model.targets import (
+    Caution,
+    CheckKind,
+    CheckWarning,
+    ProbeResult,
+    Reason,
+    Target,
+    TargetKey,
+    Verdict,
+)
+from rrdns.model.texts import printable
 from rrdns.prober.agent_check import check_agent
 from rrdns.prober.certificate_check import probe_hosts
 from rrdns.prober.command_check import MAX_COMMANDS, CommandRunner, check_command
@@ -59,6 +70,7 @@ _EXCUSED_STALL_SECONDS: Final = 1.0
 _STOPPED_SECONDS: Final = 5.0
 _BEHIND_SECONDS: Final = 5.0
 _LOG_AGAIN_SECONDS: Final = 60.0
+_MAX_ERROR_CHARACTERS: Final = 200
 
 
 class Scheduler:
@@ -168,6 +180,9 @@ class Scheduler:
                 watched.state = configured(watched.state, target.settings, now)
                 self._start(watched, now + starts % _SPREAD_STARTS * _SPREAD_SECONDS, urgent=is_new)
                 starts += 1
+        addresses = Counter((each.node, each.target.family) for each in self._watched.values())
+        for watched in self._watched.values():
+            watched.addresses = addresses[watched.node, watched.target.family]
         if self._timer is None:
             self._pulse = StallDetector(now)
             self._arm()
@@ -191,6 +206,11 @@ class Scheduler:
         for key, override in overrides.items():
             watched = self._watched[key]
             self._enter(watched, overridden(watched.state, override, at, watched.target.settings))
+
+    def note_outvoted(self, key: TargetKey) -> None:
+        """Do not count a target's latest outage as flapping, because the cluster outvoted it."""
+        if (watched := self._watched.get(key)) is not None:
+            self._enter(watched, outvoted(watched.state, self._clock(), watched.target.settings))
 
     def check_anew(self, key: TargetKey) -> None:
         """Run all of a target's checks now, and discard the probes that are under way."""
@@ -281,15 +301,9 @@ class Scheduler:
         if watched.state.fast.verdict is Verdict.DOWN and not watched.state.fast.successes:
             return
         watched.transaction_started = run.started
-
-        def other_nodes() -> dict[Target, TargetState]:
-            # Of a node's targets, prefer one that is up.
-            others = sorted(self._watched.values(), key=lambda one: one.state.verdict is Verdict.UP)
-            by_node = {other.node: other for other in others if other.node != watched.node}
-            return {other.target: other.state for other in by_node.values()}
-
+        other_nodes = partial(watched.other_nodes, self._watched.values())
         result = await check_transaction(
-            watched.target, watched.state, self._helo.text, other_nodes
+            watched.target, watched.state, self._helo.text, other_nodes, addresses=watched.addresses
         )
         # A stall of this event loop may have caused a timeout or a closed connection.
         is_late = self._timer is not None and self._pulse.is_late(self._clock())
@@ -306,9 +320,10 @@ class Scheduler:
     def _ended(self, kind: CheckKind, run: Run, error: BaseException | None) -> None:
         """Schedule a check's next run."""
         watched, pacer = self._watched[run.key], self._pacers[kind]
-        check, settings = watched.state.checks[kind], watched.target.settings
         if error is not None:
             logger.error("event=probe_error %s%s", watched.words, _kind(kind), exc_info=error)
+            self._take(run, kind, _crashed(kind, error))
+        check, settings = watched.state.checks[kind], watched.target.settings
         if pacer.is_running(run.key) or (check.failures and pacer.is_overlapping(run.key)):
             # Another probe of this target is still running, and will schedule the next one.
             return
@@ -420,6 +435,13 @@ class Scheduler:
                 logger.error("event=probe_hung seconds=%.1f %s", seconds, words)
                 self._fast.give_up(run.key)
                 self._fast.plan(run.key, now)
+
+
+def _crashed(kind: CheckKind, error: BaseException) -> ProbeResult:
+    """Return the result of a check that raised an exception: it cannot tell."""
+    text = printable(f"{type(error).__name__}: {error}", _MAX_ERROR_CHARACTERS)
+    warning = CheckWarning(Caution.INCONCLUSIVE, f"the {kind} check crashed: {text}")
+    return ProbeResult(Reason.INCONCLUSIVE, text=text, warning=warning)
 
 
 def _kind(kind: CheckKind) -> str:

@@ -20,7 +20,7 @@ from rrdns.health.isolation import Blindness, blindness
 from rrdns.health.state import TargetState, carried_over, expired, overridden
 from rrdns.model.assessment import Assessment
 from rrdns.model.targets import CheckKind, Reason, Target, TargetKey, Verdict
-from rrdns.prober.messages import Line, Overridden, ProbeNow, Report, Watch
+from rrdns.prober.messages import Line, Outvoted, Overridden, ProbeNow, Report, Watch
 from rrdns.prober.reports import Reports
 from rrdns.prober.spawn import CheckerProcess, spawn_checker
 from rrdns.prober.state_log import log_changes
@@ -149,6 +149,10 @@ class Supervisor:
     def probe_now(self, target: TargetKey, *, all_checks: bool = False) -> None:
         """Ask the checker to run a target's fast check, or all of its checks, immediately."""
         self._reports.send(ProbeNow(target, all_checks))
+
+    def note_outvoted(self, target: TargetKey) -> None:
+        """Tell the checker that the cluster has outvoted the latest outage of a target."""
+        self._reports.send(Outvoted(target))
 
     async def first_round(self, limit_seconds: float) -> None:
         """Wait until every target has a verdict, or for `limit_seconds` at most."""
@@ -285,7 +289,8 @@ class Supervisor:
 def _is_undecided(state: TargetState) -> bool:
     """Return whether startup must still wait for this target; a restored verdict is enough."""
     if state.verdict is Verdict.UNKNOWN:
-        return state.fast.slowdown is None
+        owes_a_pass = state.assessment.is_pending and not state.assessment.is_awaited
+        return state.fast.slowdown is None and not owes_a_pass
     is_restored = CheckKind.FAST in state.checks and state.fast.last is None
     return state.verdict is Verdict.UP and not is_restored and bool(state.awaited)
 

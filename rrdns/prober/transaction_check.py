@@ -1,29 +1,29 @@
 """One run of the transaction check, for the scheduler and for `rrdns probe`.
 
-Two kinds of trouble may have a cause that all nodes share, so up to three other nodes are probed
-for comparison:
+Some trouble may have a cause that all nodes share, so up to three other nodes are probed for
+comparison:
 
 - A node stalls. If the others are slow too, as with a slow DNS block list, it stays in DNS with a
   warning, and gets five times the usual timeout.
-- A node has begun to reject the control message. It fails only if another node accepts it.
+- A node is suspected of bouncing mail or of not filtering it: see `health/witnesses.py`.
 """
 
 import asyncio
 import os
 import random
-from collections.abc import Callable, Mapping
+from collections.abc import Callable
 from dataclasses import replace
 from typing import Final
 
-from rrdns.health import transaction
+from rrdns.health import postmaster, transaction, witnesses
 from rrdns.health.state import TargetState
+from rrdns.health.witnesses import OtherNodes
 from rrdns.model.targets import (
     CONTROL,
     Caution,
     Check,
     CheckKind,
     CheckWarning,
-    Memory,
     ProbeResult,
     Reason,
     Target,
@@ -42,23 +42,27 @@ _SLOW: Final = CheckWarning(
     "other nodes are slow too: check whether a DNS block list or a shared scanner is slow",
 )
 
-# One target of each other node, with its state.
-OtherNodes = Mapping[Target, TargetState]
-
 
 async def check_transaction(
-    target: Target, state: TargetState, helo: str | None, other_nodes: Callable[[], OtherNodes]
+    target: Target,
+    state: TargetState,
+    helo: str | None,
+    other_nodes: Callable[[], OtherNodes],
+    transcript: Transcript | None = None,
+    *,
+    addresses: int = 1,
 ) -> ProbeResult:
-    """Run a target's transaction check, and compare it with other nodes where necessary."""
-    check = state.checks[CheckKind.TRANSACTION]
-    is_patient = check.last is not None and check.last.warning == _SLOW
-    result = await transact(target, state.memory, helo, patience=_PATIENCE if is_patient else 1)
-    if result.warning is not None and result.warning.caution is Caution.CONTROL_REJECTED:
-        is_alone = await _does_another_accept(other_nodes(), helo)
-        # If no other node can tell, the earlier comparison stands.
-        if is_alone or (is_alone is None and check.failure and check.failure.phase == "message"):
-            return as_rejecting_all_mail(result)
-    elif is_patient:
+    """Run a target's transaction check, and compare it with other nodes where necessary.
+
+    `addresses` is the number of the node's addresses in the target's family.
+    """
+    last = state.checks[CheckKind.TRANSACTION].last
+    is_patient = bool(last and last.warning and last.warning.caution is Caution.SLOW)
+    patience = _PATIENCE if is_patient else 1
+    result = await _transact(target, state, helo, transcript, patience, addresses)
+    if result.suspected is not None:
+        return await _compared(result, target, state, helo, other_nodes())
+    if is_patient:
         if result.ok and result.warning is None and transaction.is_slow(result, _settings(target)):
             return replace(result, warning=_SLOW)
     elif result.reason is Reason.STALLS and await _are_all_slow(other_nodes(), helo):
@@ -66,34 +70,35 @@ async def check_transaction(
     return result
 
 
-def as_rejecting_all_mail(result: ProbeResult) -> ProbeResult:
-    """Return the failure of a node whose result has the warning `control_rejected`."""
-    return replace(result, reason=Reason.REFUSES_MAIL, phase="message", warning=None, tested=())
+async def _compared(
+    result: ProbeResult, target: Target, state: TargetState, helo: str | None, others: OtherNodes
+) -> ProbeResult:
+    """Return a suspect's result after the search for a witness.
 
-
-async def _does_another_accept(others: OtherNodes, helo: str | None) -> bool | None:
-    """Return whether another node accepts the control message; None if none of them answers it."""
-    comparable = [
-        target
-        for target, state in others.items()
-        if state.memory.control and state.fast.verdict is not Verdict.DOWN
-    ]
-    random.shuffle(comparable)
-    # Ask those first that accepted it last time, so that one working node among many is found.
-    comparable.sort(key=lambda target: CONTROL not in others[target].tested)
-    answer = None
-    for target in comparable[:_COMPARED_NODES]:
-        reply = await _send(target, _settings(target).recipient or "", CONTROL, helo)
-        if transaction.is_accepted(reply):
-            return True
-        if transaction.is_answered(reply):
-            answer = False
-    return answer
+    A witness is probed anew, because its last pass may be older than a cause that all nodes share.
+    """
+    failure, is_shared = result.suspected, False
+    assert failure is not None  # noqa: S101 - only a suspect is compared
+    for checks in witnesses.comparable(target, others):
+        is_shared = any(witnesses.rejects_too(check.last) for check in checks.values())
+        for other in witnesses.likely_witnesses(target, state, checks, failure)[:_COMPARED_NODES]:
+            reply = await _transact(other, others[other], helo)
+            if witnesses.is_witness(reply, failure, state):
+                return failure
+            if witnesses.rejects_too(reply):
+                is_shared = True
+                if _settings(target).is_implicit:
+                    # fail2ban counts each refusal of the postmaster.
+                    break
+        if is_shared and not failure.missed:
+            break
+    check = state.checks[CheckKind.TRANSACTION]
+    return witnesses.without_witness(result, check, is_shared=is_shared)
 
 
 async def _are_all_slow(others: OtherNodes, helo: str | None) -> bool:
     async def is_slow(target: Target) -> bool:
-        result = await transact(target, others[target].memory, helo)
+        result = await _transact(target, others[target], helo)
         return transaction.is_slow(result, _settings(target))
 
     comparable = [
@@ -115,25 +120,29 @@ async def _are_all_slow(others: OtherNodes, helo: str | None) -> bool:
     return bool(probes)
 
 
-async def transact(
+async def _transact(
     target: Target,
-    memory: Memory,
+    state: TargetState,
     helo: str | None,
     transcript: Transcript | None = None,
     patience: int = 1,
+    addresses: int = 1,
 ) -> ProbeResult:
     """Run a target's transactions, with `patience` times the timeout; return the judged result.
 
     Each test message has its own connection, because a server may hang up after it refused one.
     """
-    settings, check = _settings(target), target.settings.check
-    recipient, now = settings.recipient or "", asyncio.get_running_loop().time()
-    if settings.is_implicit and transaction.asks_for_postmaster(memory, now):
-        recipient = POSTMASTER
+    settings, check, memory = _settings(target), target.settings.check, state.memory
+    if settings.is_implicit:
+        own, now = state.checks[CheckKind.TRANSACTION], asyncio.get_running_loop().time()
+        recipient = POSTMASTER if postmaster.asks_for_postmaster(memory, own, now) else ""
+        reply = await _send(target, recipient, None, helo, transcript, patience)
+        if recipient and (reply.ok or reply.phase == "rcpt"):
+            return postmaster.judge_postmaster(reply, settings, memory, now, addresses)
+        return postmaster.judge_sender(reply, settings, memory, own)
+    recipient = settings.recipient or ""
     if not settings.samples:
         reply = await _send(target, recipient, None, helo, transcript, patience)
-        if settings.is_implicit:
-            return transaction.judge_default(reply, settings, check, memory, now)
         return transaction.judge_reply(reply, settings, check)
     replies: dict[str, ProbeResult] = {}
     for name in transaction.sending_order(settings):

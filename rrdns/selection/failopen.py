@@ -1,15 +1,18 @@
 """Failing open: which further addresses a host returns when too few are healthy.
 
-Mail must never be worse off than with static round robin.
+An address is left out only where that helps the mail; otherwise a host stays close to static round
+robin. tests/simulation lists the situations in which the checks cannot tell what helps.
 """
 
-from collections import Counter
-from collections.abc import Collection, Iterable, Sequence
-from typing import NamedTuple
+from collections.abc import Iterable, Sequence
+from typing import Final, NamedTuple
 
 from rrdns.model.assessment import Failure, Harm
-from rrdns.model.targets import Verdict
 from rrdns.selection.candidates import Candidate, Eligibility
+
+# The checks have seen this harm done. A rejection, in contrast, may be meant for the checks alone.
+_PROVED_HARM: Final = frozenset({Failure.UNFILTERED, Failure.KEEPS})
+_HARM: Final = _PROVED_HARM | {Failure.REJECTS}
 
 
 class Answer(NamedTuple):
@@ -25,32 +28,32 @@ def fail_open(
     usable: Sequence[Candidate],
     candidates: Sequence[Candidate],
     need: int,
-    dead: Collection[str],
     *,
     has_alternative: bool,
 ) -> Answer:
     """Return the usable addresses, or else the best of the others, and fillers up to `need`.
 
-    - While another host works, the best have the lowest `_risk`. They take turns, so that senders
-      reach that host: Postfix tries five addresses across all MX hosts, and only two that greet.
-    - When nothing passes the checks, they may be wrong, and the best are the `_likeliest`. These
-      also join addresses that cannot be checked, which may be dead too.
-    - Fillers are taken by their `_risk`, harmful ones too: the operator asked for that number.
+    - While another host works, the best are the `_safest`. They take turns, so that senders reach
+      that host: Postfix tries five addresses across all MX hosts, and only two that greet.
+    - When nothing passes the checks, they may be wrong: see `_possibly_working`. These also join
+      addresses that cannot be checked, which may be dead too.
+    - Fillers are taken by their `_risk`. They may reject the checks, because the operator asked for
+      that number, but they are not known to keep mail or to deliver it unfiltered.
     - A drained node may be rebooting, so it is never a filler, and never joins a usable address.
     """
-    nothing_passes = not has_alternative and all(each.cannot_be_checked for each in usable)
-    if nothing_passes:
-        best = [*usable, *_likeliest(undrained(candidates, usable) if usable else candidates, dead)]
-    elif usable:
-        best = [*usable]
+    best: Sequence[Candidate]
+    fillers: list[Candidate] = []
+    if not has_alternative and all(each.cannot_be_checked for each in usable):
+        possible = _possibly_working(undrained(candidates, usable) if usable else candidates)
+        # As fillers, the unreachable ones leave room in each answer for one that is reachable.
+        best = [*usable, *filter(_is_reachable, possible)] or possible
+        fillers = undrained(possible, best)
+        candidates = [each for each in candidates if _is_reachable(each) or each in possible]
     else:
-        least = min(_risk(each, dead) for each in candidates)
-        best = [each for each in candidates if _risk(each, dead) == least]
-    others = sorted(undrained(candidates, best), key=lambda one: _risk(one, dead))
-    fillers = others[: max(0, need - len(best))]
-    if nothing_passes and any(Failure.STALLS in each.assessment.failures for each in best):
-        # The nodes may only greet late, and one that takes no connection shares none of their load.
-        fillers = [each for each in fillers if Failure.UNREACHABLE not in each.assessment.failures]
+        best = usable or _safest(candidates)
+    others = undrained(candidates, (*best, *fillers))
+    others = sorted((each for each in others if not _shows(each, _PROVED_HARM)), key=_risk)
+    fillers += others[: max(0, need - len(best) - len(fillers))]
     takes_turns = has_alternative and not usable and len(best) + len(fillers) > 1
     return Answer(best, fillers, failopen=True, one_at_a_time=takes_turns)
 
@@ -65,7 +68,19 @@ def undrained(candidates: Iterable[Candidate], taken: Iterable[Candidate] = ()) 
     ]
 
 
-def _risk(one: Candidate, dead: Collection[str]) -> tuple[int, ...]:
+def _is_reachable(one: Candidate) -> bool:
+    return Failure.UNREACHABLE not in one.assessment.failures
+
+
+def _may_harm(one: Candidate) -> bool:
+    return one.assessment.harm is not Harm.NONE
+
+
+def _shows(one: Candidate, failures: frozenset[Failure]) -> bool:
+    return not failures.isdisjoint(one.assessment.failures)
+
+
+def _risk(one: Candidate) -> tuple[int, ...]:
     """Return a key that sorts the least harmful address first.
 
     A sender moves on from a harmless address, but a bounce or a delivered virus is final. So even a
@@ -82,48 +97,51 @@ def _risk(one: Candidate, dead: Collection[str]) -> tuple[int, ...]:
         Failure.UNREACHABLE in failures,
         Failure.STALLS in failures,
         len(failures),
-        one.node in dead,
         *one.place,
     )
 
 
-def _likeliest(candidates: Sequence[Candidate], dead: Collection[str]) -> list[Candidate]:
+def _safest(candidates: Sequence[Candidate]) -> list[Candidate]:
+    """Return the candidates with the lowest `_risk`.
+
+    If most of them reject the checks, the name server may be on a block list, and the other host
+    may serve other customers. Then a node that is switched off must not displace them all.
+    """
+    rejecting = [
+        one for one in undrained(candidates) if one.assessment.failures == {Failure.REJECTS}
+    ]
+    if 2 * len(rejecting) > len(candidates):
+        candidates = list(filter(_is_reachable, candidates))
+    least = min(map(_risk, candidates))
+    return [each for each in candidates if _risk(each) == least]
+
+
+def _possibly_working(candidates: Sequence[Candidate]) -> list[Candidate]:
     """Return the candidates that may work if the checks are wrong.
 
-    Nothing tells which failure is the checks' own: nodes may refuse only the test sender, or greet
-    late. So each way of failing stays, with its lowest tier. While others remain, these go:
+    Nothing tells which failure is the checks' own: nodes may refuse only the test sender, ban the
+    name server, or greet late. So each way of failing stays, with its lowest tier. While others
+    remain, these go:
 
-    - Drained addresses, then unreachable ones.
-    - Those that do a harm that fewer than half of the reachable ones show. A wrong check would
-      show it on the others too.
-    - Those that fail in more ways than others, then those of `dead` nodes.
+    - Drained addresses. If all are drained, those that fail their checks.
+    - Those that do harm, if most reachable ones do not. A wrong check would show on those too.
+    - Those with a proved harm, if most reachable ones have none, or if they have a second failure.
+    - Unreachable ones, if at least half of all greet late: those work, and senders wait for them.
     """
-    shown = [each.assessment.failures for each in undrained(candidates)]
-    reachable = [own for own in shown if own and Failure.UNREACHABLE not in own]
-    harms = Counter(failure for own in reachable for failure in own if failure.is_harmful)
-    rare = {harm for harm, count in harms.items() if 2 * count < len(reachable)}
-
-    def doubt(one: Candidate) -> tuple[int, ...]:
-        own = one.assessment.failures
-        return (
-            one.standing is Eligibility.DRAINED,
-            Failure.UNREACHABLE in own,
-            not rare.isdisjoint(own),
-            len(own) or one.assessment.harm is Harm.POSSIBLE,
-            one.node in dead,
-        )
-
-    least = min(map(doubt, candidates), default=None)
-    best = sorted((each for each in candidates if doubt(each) == least), key=lambda one: one.place)
-    lowest = {each.assessment.failures: each.place for each in reversed(best)}
-    return [each for each in best if each.place == lowest[each.assessment.failures]]
-
-
-def dead_nodes(other_family: Sequence[Candidate]) -> set[str]:
-    """Return the nodes that are down in the other address family, if any node works there.
-
-    If all health checks of one family are blocked, those of the other still show the dead nodes.
-    """
-    working = {each.node for each in other_family if each.is_working}
-    failing = {each.node for each in other_family if each.assessment.label == Verdict.DOWN}
-    return failing - working if working else set()
+    pool = undrained(candidates) or list(candidates)
+    pool = [one for one in pool if not (one.assessment.failures or _may_harm(one))] or pool
+    reachable = list(filter(_is_reachable, pool))
+    left_out = [
+        one for one in pool if _shows(one, _PROVED_HARM) and len(one.assessment.failures) > 1
+    ]
+    for harm in (_HARM, _PROVED_HARM):
+        harmful = [each for each in reachable if _shows(each, harm)]
+        if 2 * len(harmful) < len(reachable):
+            left_out += harmful
+    if 2 * sum(Failure.STALLS in each.assessment.failures for each in reachable) >= len(pool):
+        pool = reachable
+    addresses = {each.member.target.packed for each in left_out}
+    pool = [each for each in pool if each.member.target.packed not in addresses] or pool
+    pool.sort(key=lambda one: one.place)
+    lowest = {each.assessment.failures: each.place for each in reversed(pool)}
+    return [each for each in pool if each.place == lowest[each.assessment.failures]]

@@ -20,7 +20,7 @@ from rrdns.selection.candidates import (
     nodes_amid_load,
     nodes_to_hold_out,
 )
-from rrdns.selection.failopen import Answer, dead_nodes, fail_open, undrained
+from rrdns.selection.failopen import Answer, fail_open, undrained
 
 __all__ = ["NO_OVERRIDES", "Overrides", "select"]
 
@@ -88,8 +88,8 @@ def select(
         pools = _pools(host, fallback, assessments, overrides)
         spare = {**spare, **{family: pools[family] for family in lacking}}
     ipv4, ipv6 = (
-        _answer(host, own[family], spare[family], own[other], has_alternative=has_alternative)
-        for family, other in (_FAMILIES, _FAMILIES[::-1])
+        _answer(host, own[family], spare[family], has_alternative=has_alternative)
+        for family in _FAMILIES
     )
     if ipv4.best and _is_ipv6_dispensable(ipv4, ipv6, has_alternative=has_alternative):
         ipv6 = Answer()
@@ -163,9 +163,7 @@ def _any_works(candidates: Iterable[Candidate]) -> bool:
     return any(each.is_working for each in candidates)
 
 
-def _answer(
-    host: Host, own: _Pool, spare: _Pool, other_family: _Pool, *, has_alternative: bool
-) -> Answer:
+def _answer(host: Host, own: _Pool, spare: _Pool, *, has_alternative: bool) -> Answer:
     enough = spare.enough if _any_works(spare.enough) else own.enough or spare.enough
     has_failed = any(each.standing is Eligibility.FAILED for each in own.candidates)
     is_doubtful = has_failed and all(each.cannot_be_checked for each in enough)
@@ -177,8 +175,7 @@ def _answer(
         usable, candidates = spare.usable, [*undrained(spare.candidates), *candidates]
     # Each answer must have a healthy address, which leaves no room for fillers in answers of one.
     need = 1 if usable and host.max_answers == 1 else own.need
-    dead = dead_nodes(other_family.candidates)
-    return fail_open(usable, candidates, need, dead, has_alternative=has_alternative)
+    return fail_open(usable, candidates, need, has_alternative=has_alternative)
 
 
 def _is_ipv6_dispensable(ipv4: Answer, ipv6: Answer, *, has_alternative: bool) -> bool:

@@ -115,12 +115,14 @@ def _distinct(hosts: Iterable[Host]) -> Collection[Host]:
 def _healthy_hosts(
     hosts: Iterable[Host], assessments: Assessments, overrides: Overrides
 ) -> frozenset[Name]:
-    """Return the first two hosts that have a healthy address of their own."""
+    """Return the first two hosts that have a healthy address of their own.
+
+    IPv6 counts only for a host without IPv4 addresses, because many senders cannot use it.
+    """
 
     def is_healthy(host: Host) -> bool:
-        return any(
-            candidate(host, member, assessments, overrides).is_working for member in host.members
-        )
+        members = host.considered(Family.IPV4) or host.members
+        return any(candidate(host, one, assessments, overrides).is_working for one in members)
 
     return frozenset(host.name for host in islice(filter(is_healthy, hosts), 2))
 

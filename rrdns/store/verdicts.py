@@ -49,10 +49,15 @@ class VerdictFile:
             for key, state in states.items()
             if (memory := state.memory).refused or _acceptances(memory)
         ]
-        write_json(self.path, {"targets": targets, "refused_samples": memories})
+        owed = [
+            {**_key_entry(key), "checks": sorted(state.must_pass)}
+            for key, state in states.items()
+            if state.must_pass
+        ]
+        write_json(self.path, {"targets": targets, "refused_samples": memories, "must_pass": owed})
 
     def restore(self, monotonic_now: float, unix_now: float) -> dict[TargetKey, TargetState]:
-        """Return the verdicts that are at most five minutes old, and each target's memory.
+        """Return the verdicts that are at most five minutes old, and each target's past.
 
         Restored verdicts keep the time of their last probe, and expire like any other verdict.
         """
@@ -68,17 +73,28 @@ class VerdictFile:
                 memory = Memory(
                     refused=frozenset(map(Sample, entry["samples"])),
                     control=None if entry.get("control") is None else bool(entry["control"]),
-                    postmaster=bool(entry.get("postmaster")) or None,
+                    null_sender=bool(entry.get("null_sender") or entry.get("postmaster")),
+                    postmaster=bool(entry.get("postmaster")),
                 )
                 states[_key(entry)] = replace(state, memory=memory)
+            for entry in document.get("must_pass", ()):
+                state = states.get(_key(entry)) or TargetState(monotonic_now)
+                states[_key(entry)] = replace(
+                    state,
+                    must_pass=frozenset(map(CheckKind, entry["checks"])),
+                    assessment=state.assessment._replace(is_pending=True),
+                )
             return states
 
         return restored(self.path, make) or {}
 
 
 def _acceptances(memory: Memory) -> Entry:
-    # A rejection of the postmaster is not saved: after a restart, the node is asked again.
-    answers = {"control": memory.control, "postmaster": memory.postmaster or None}
+    answers = {
+        "control": memory.control,
+        "null_sender": memory.null_sender or None,
+        "postmaster": memory.postmaster or None,
+    }
     return {key: answer for key, answer in answers.items() if answer is not None}
 
 
@@ -107,6 +123,8 @@ def _entry(key: TargetKey, state: TargetState, probed_at: float, offset: float) 
             "phase": result.phase,
             "code": result.code,
             "text": result.text,
+            "by_memory": result.by_memory,
+            "missed": list(result.missed),
         }
         for kind, check in state.checks.items()
         if (result := check.failure)
@@ -143,5 +161,10 @@ def _state(entry: Entry, monotonic_now: float, unix_now: float) -> TargetState:
 def _result(entry: Entry) -> ProbeResult:
     phase, code, text = entry["phase"], entry["code"], entry["text"]
     return ProbeResult(
-        Reason(entry["result"]), phase and str(phase), code and int(code), text and str(text)
+        Reason(entry["result"]),
+        phase and str(phase),
+        code and int(code),
+        text and str(text),
+        by_memory=bool(entry.get("by_memory")),
+        missed=tuple(map(Sample, entry.get("missed", ()))),
     )

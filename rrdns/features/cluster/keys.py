@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from typing import Final, NamedTuple
 
 from rrdns.features.cluster.model import ALL, ANY, MAJORITY, Quorum
+from rrdns.model.assessment import Evidence
 from rrdns.model.targets import Check, TargetKey, Verdict
 
 FORMAT: Final = "1"
@@ -52,6 +53,10 @@ class Keys(NamedTuple):
         """Return the key of a member's vote on a target."""
         return f"{self.root}votes/{name}/{target_text(target)}"
 
+    def evidence(self, name: str, target: TargetKey) -> str:
+        """Return the key that says which of a member's checks of a target passed and failed."""
+        return f"{self.root}checks/{name}/{target_text(target)}"
+
     def wake(self, target: TargetKey) -> str:
         """Return the etcd key that asks all members to run a health check on a target at once."""
         return f"{self.root}wakes/{target_text(target)}"
@@ -95,6 +100,19 @@ def read_target(text: str) -> TargetKey | None:
 def read_verdict(value: bytes) -> Verdict | None:
     """Parse the value of a vote key; None if it is neither ``up`` nor ``down``."""
     return _VERDICTS.get(value)
+
+
+def write_evidence(evidence: Evidence) -> bytes:
+    """Return evidence as words, such as ``+fast +mail -rcpt``."""
+    words = [f"+{each}" for each in evidence.passed] + [f"-{each}" for each in evidence.failed]
+    return " ".join(sorted(words)).encode()
+
+
+def read_evidence(value: bytes) -> Evidence | None:
+    """Parse the words of `write_evidence`; None if there are none."""
+    words = value[:_MAX_BYTES].decode("ascii", "replace").split()
+    passed, failed = (frozenset(word[1:] for word in words if word[0] == sign) for sign in "+-")
+    return Evidence(passed, failed) if passed or failed else None
 
 
 def write_member(member: Member) -> bytes:

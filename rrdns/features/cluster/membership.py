@@ -21,7 +21,7 @@ from rrdns.features.cluster.model import ClusterSettings
 from rrdns.features.cluster.override_records import Record, Records, encode
 from rrdns.features.cluster.overrides import SharedOverrides
 from rrdns.features.cluster.pool import Pool
-from rrdns.features.cluster.quorum import Votes
+from rrdns.features.cluster.quorum import Details, Votes
 from rrdns.model.targets import TargetKey
 from rrdns.selection.overrides import Place, place_text
 
@@ -104,16 +104,21 @@ class Membership:
         return {**self.pool.ballots, self.name: self._ballot.votes}
 
     @property
+    def details(self) -> Mapping[str, Details]:
+        """Each member's evidence on the targets that have not passed everything."""
+        return {**self.pool.details, self.name: self._ballot.details}
+
+    @property
     def damped(self) -> Mapping[str, frozenset[TargetKey]]:
         """The targets that each member's flap damping would keep out of DNS."""
         return {**self.pool.damped, self.name: self._ballot.damped}
 
     # --- publishing this server's state ---------------------------------------------------------
 
-    def cast(self, votes: Votes) -> None:
+    def cast(self, votes: Votes, details: Details) -> None:
         """Replace this member's votes; it abstains on targets that are not listed."""
-        if votes != self._ballot.votes:
-            self._ballot.votes = dict(votes)
+        if (votes, details) != (self._ballot.votes, self._ballot.details):
+            self._ballot.votes, self._ballot.details = dict(votes), dict(details)
             self._to_write.set()
 
     def damp(self, targets: frozenset[TargetKey]) -> None:
@@ -189,7 +194,8 @@ class Membership:
             revision = await self._catch_up(etcd)
             await etcd.write({self._keys.member(self.name): write_member(self._self)}, lease)
             # Our earlier votes are tied to the previous lease, so rewrite or delete each one.
-            self._ballot.resend_all(self.pool.votes.get(self.name, ()))
+            earlier = (self.pool.votes.get(self.name, {}), self.pool.details.get(self.name, {}))
+            self._ballot.resend_all(itertools.chain(*earlier))
             self._shown_at = time.monotonic()
             self._to_write.set()
             self._log_connection(None)

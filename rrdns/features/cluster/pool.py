@@ -2,17 +2,28 @@
 
 import time
 from collections.abc import Mapping
+from typing import TypeVar
 
 from rrdns.features.cluster.etcd import Item
-from rrdns.features.cluster.keys import Member, read_member, read_target, read_verdict
+from rrdns.features.cluster.keys import (
+    Member,
+    read_evidence,
+    read_member,
+    read_target,
+    read_verdict,
+)
+from rrdns.model.assessment import Evidence
 from rrdns.model.targets import TargetKey, Verdict
 
 _MAX_DIGITS = 20
+
+T = TypeVar("T")
 
 
 class Pool:
     """The members and their votes as stored in etcd, by member name.
 
+    - `details`: each member's evidence on the targets that have not passed everything.
     - `seen`: the etcd revision up to which each member has applied all overrides.
     - `sent_alerts`: the cluster-wide names of the alerts that each member has sent.
     - `damped`: the targets that each member's flap damping would keep out of DNS.
@@ -22,6 +33,7 @@ class Pool:
     def __init__(self) -> None:
         self.members: dict[str, Member] = {}
         self.votes: dict[str, dict[TargetKey, Verdict]] = {}
+        self.details: dict[str, dict[TargetKey, Evidence]] = {}
         self.seen: dict[str, int] = {}
         self.sent_alerts: dict[str, frozenset[str]] = {}
         self.damped: dict[str, frozenset[TargetKey]] = {}
@@ -67,13 +79,18 @@ class Pool:
             texts = (b"" if item is None else item.value).decode("ascii", "replace").split()
             self.damped[rest] = frozenset(filter(None, map(read_target, texts)))
         elif kind == "votes":
-            name, _, text = rest.partition("/")
-            target = read_target(text)
-            if target is None:
-                return
-            verdict = None if item is None else read_verdict(item.value)
-            votes = self.votes.setdefault(name, {})
-            if verdict is None:
-                votes.pop(target, None)
-            else:
-                votes[target] = verdict
+            _store(self.votes, rest, item and read_verdict(item.value))
+        elif kind == "checks":
+            _store(self.details, rest, item and read_evidence(item.value))
+
+
+def _store(by_member: dict[str, dict[TargetKey, T]], path: str, value: T | None) -> None:
+    """Set or delete the value at ``MEMBER/TARGET``."""
+    name, _, text = path.partition("/")
+    if (target := read_target(text)) is None:
+        return
+    values = by_member.setdefault(name, {})
+    if value is None:
+        values.pop(target, None)
+    else:
+        values[target] = value

@@ -4,13 +4,15 @@ These are pure functions; `membership.py` exchanges the votes.
 """
 
 from collections.abc import Collection, Iterable, Mapping
+from types import MappingProxyType
 from typing import Final
 
 from rrdns.features.cluster.model import ALL, ANY, Quorum
-from rrdns.model.assessment import Assessment, Assessments
+from rrdns.model.assessment import Assessment, Assessments, Evidence, check_of
 from rrdns.model.targets import TargetKey, Verdict
 
 Votes = Mapping[TargetKey, Verdict]
+Details = Mapping[TargetKey, Evidence]
 
 _DOWN: Final = Verdict.DOWN
 
@@ -33,37 +35,96 @@ def decide(votes: Iterable[Verdict], quorum: Quorum) -> Verdict:
     return _DOWN if down >= needed else Verdict.UP
 
 
+def ballot(own: Assessments) -> tuple[Votes, Details]:
+    """Return a server's votes, and its evidence wherever not everything has passed."""
+    votes = {key: each.vote for key, each in own.items() if each.vote}
+    return votes, {key: each.evidence for key, each in own.items() if any(each.evidence)}
+
+
 def pooled(
     own: Assessments,
     votes: Mapping[str, Votes],
     damped: Mapping[str, Collection[TargetKey]],
     quorum: Quorum,
+    details: Mapping[str, Details] = MappingProxyType({}),
 ) -> dict[TargetKey, Assessment]:
     """Return this server's assessments, with the verdicts and flap damping decided by quorum.
 
-    `votes` and `damped` are keyed by server, and include this one. The quorum prevents one server
-    with a bad link to a node from keeping that node out of DNS. A target without votes keeps its
-    local verdict, and no vote returns a target that has yet to pass this server's checks.
+    `votes`, `damped` and `details` are keyed by server, and include this one. The quorum prevents
+    one server with a bad link to a node from keeping that node out of DNS. A target without votes
+    keeps its local verdict.
     """
     decided = dict(own)
     for key, assessment in own.items():
-        voters = [name for name in votes if key in votes[name]]
+        cast = {name: votes[name][key] for name in votes if key in votes[name]}
+        evidence = {name: details[name][key] for name in votes if key in details.get(name, ())}
         # A server that asks for flap damping has seen failures, even if it abstains now.
         wishes = [
             _DOWN if key in damped.get(name, ()) else Verdict.UP
             for name in votes
-            if name in voters or key in damped.get(name, ())
+            if name in cast or name in evidence or key in damped.get(name, ())
         ]
         is_damped = decide(wishes, quorum) is _DOWN if wishes else assessment.is_damped
         if is_damped != assessment.is_damped:
             decided[key] = assessment._replace(is_damped=is_damped)
-        verdict = decide((votes[name][key] for name in voters), quorum)
-        is_unproved = assessment.is_pending and not assessment.is_unchecked
-        if voters and verdict is not assessment.verdict and (verdict is _DOWN or not is_unproved):
+        verdict = _verdict(cast, evidence, quorum)
+        if verdict is Verdict.UP and _is_unproved(assessment, cast):
+            continue
+        if verdict not in (Verdict.UNKNOWN, assessment.verdict):
             decided[key] = decided[key]._replace(
-                verdict=verdict, is_pending=False, is_unchecked=False
+                verdict=verdict, is_pending=False, is_awaited=False, is_unchecked=False
             )
     return decided
+
+
+def _verdict(
+    cast: Mapping[str, Verdict], evidence: Mapping[str, Evidence], quorum: Quorum
+) -> Verdict:
+    """Return the verdict on one target: each check has a vote of its own, and one can remove it.
+
+    A server votes against a failure only if it has passed the very thing that failed. So one that
+    has never seen a node reject the test virus does not outvote one that has.
+    """
+    partial = evidence.values()
+    plain = [vote for name, vote in cast.items() if name not in evidence]
+    # Servers of earlier releases do not say which check has failed.
+    if not partial or _DOWN in plain:
+        return decide(cast.values(), quorum)
+    for subject in frozenset[str]().union(*(each.failed for each in partial)):
+        ballots = plain.copy()
+        for each in partial:
+            if check_of(subject) in map(check_of, each.failed):
+                ballots.append(_DOWN)
+            elif subject in each.passed:
+                ballots.append(Verdict.UP)
+        if decide(ballots, quorum) is _DOWN:
+            return _DOWN
+    return Verdict.UP
+
+
+def _is_unproved(own: Assessment, cast: Mapping[str, Verdict]) -> bool:
+    """Return whether a pending target must stay out, although no vote removes it.
+
+    Until this server's checks have run anew, the other votes may be from before the end of a drain.
+    """
+    is_awaited = own.is_awaited and not own.is_unchecked
+    return own.is_pending and (is_awaited or Verdict.UP not in cast.values())
+
+
+def outvoted_outages(
+    outages: dict[TargetKey, bool], own: Assessments, decided: Assessments
+) -> list[TargetKey]:
+    """Return the targets of `own` that have returned from an outage that only this server saw.
+
+    `outages` is updated. It says for each outage under way whether the cluster has confirmed it.
+    """
+    outvoted = []
+    for key, assessment in own.items():
+        if assessment.verdict is _DOWN:
+            outages[key] = outages.get(key, False) or decided[key].verdict is _DOWN
+        elif not outages.pop(key, True):
+            outvoted.append(key)
+    return outvoted
 
 
 def disagreement(key: TargetKey, ballots: Iterable[Votes]) -> bool:

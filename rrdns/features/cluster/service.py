@@ -16,7 +16,7 @@ from rrdns import __version__
 from rrdns.features.cluster import web
 from rrdns.features.cluster.model import CLUSTER, ClusterSettings, Quorum
 from rrdns.features.cluster.override_records import Record, implied, record, refreshed
-from rrdns.features.cluster.quorum import pooled
+from rrdns.features.cluster.quorum import ballot, outvoted_outages, pooled
 from rrdns.features.cluster.state import Cluster, utc
 from rrdns.features.cluster.store import NOTHING, SavedOverrides, SharedOverridesFile
 from rrdns.health.isolation import RecoveryStage, RecoveryState, recovery_state
@@ -82,6 +82,7 @@ class ClusterMember(Component):
         self._doubted: set[TargetKey] = set()
         self._woken: set[TargetKey] = set()
         self._decided: Assessments = {}
+        self._outages: dict[TargetKey, bool] = {}
         self._since: dict[TargetKey, float] = {}
         self._recovery = RecoveryState(RecoveryStage.ISOLATED, 0.0)
         self._others_quorums: dict[str, Quorum] = {}
@@ -160,7 +161,8 @@ class ClusterMember(Component):
         membership = self._membership
         if membership is None or (membership.alone and self._sees(assessments)):
             return assessments
-        return pooled(assessments, membership.votes, membership.damped, membership.settings.quorum)
+        quorum = membership.settings.quorum
+        return pooled(assessments, membership.votes, membership.damped, quorum, membership.details)
 
     def observe(self, states: Mapping[TargetKey, TargetState]) -> None:
         """Vote with the new health states, and ask peers to check newly failing targets."""
@@ -178,6 +180,7 @@ class ClusterMember(Component):
                     membership.wake(key)
             self._woken.discard(key)
         self._cast()
+        self._follow_outages(states)
         if membership.alone:
             own = self._checks.assessments()
             before, self._recovery = (
@@ -188,6 +191,18 @@ class ClusterMember(Component):
                 self.on_votes()
         else:
             self._recovery = RecoveryState(RecoveryStage.ISOLATED, time.monotonic())
+
+    def _follow_outages(self, states: Mapping[TargetKey, TargetState]) -> None:
+        """Keep the outages that the cluster outvotes from counting as flapping."""
+        own = {
+            key: state.assessment
+            for key, state in states.items()
+            if key in self._outages or state.verdict is Verdict.DOWN
+        }
+        # A server that is alone has nobody to outvote it.
+        is_alone = self._membership is None or self._membership.alone
+        for key in outvoted_outages(self._outages, own, own if is_alone else self.decide(own)):
+            self._checks.note_outvoted(key)
 
     def _sees(self, own: Assessments) -> bool:
         """Return whether this server's own health checks are usable while it is cut off.
@@ -203,12 +218,13 @@ class ClusterMember(Component):
     def _cast(self) -> None:
         if self._membership is not None:
             own = {key: state.assessment for key, state in self._checks.states.items()}
-            self._membership.cast({key: each.vote for key, each in own.items() if each.vote})
+            self._membership.cast(*ballot(own))
             self._membership.damp(frozenset(key for key, each in own.items() if each.is_damped))
 
     def on_votes(self) -> None:
         """Publish new answers if the votes changed the assessments that count."""
         self._compare_quorums()
+        self._follow_outages(self._checks.states)
         before, self._decided = self._decided, self.decide(self._checks.assessments())
         now = time.time()
         for key, assessment in self._decided.items():
