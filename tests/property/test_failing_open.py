@@ -161,8 +161,19 @@ def test_nodes_that_fail_only_in_the_way_that_all_do_stay(worlds):
             assert bool(alike & world.returned()) == bool(alike), world
 
 
+def most_greet_late(world):
+    return 2 * len(world.having("greets late")) >= len(world.having(*STATES)) > 0
+
+
+def test_a_node_that_refuses_connections_is_returned_beside_ones_that_defer(worlds):
+    for world in those(worlds, lambda world: nothing_passes(world) and world.having("defers")):
+        if world.having(*REFUSING) and not most_greet_late(world) and world.host.max_answers > 1:
+            assert world.returned() & world.having(*REFUSING), world
+            assert all(answer - world.having(*REFUSING) for answer in world.answers()[0]), world
+
+
 def test_a_node_that_refuses_connections_is_not_returned_beside_late_ones(worlds):
-    for world in those(worlds, lambda world: nothing_passes(world) and world.having("greets late")):
+    for world in those(worlds, lambda world: nothing_passes(world) and most_greet_late(world)):
         assert world.returned() & world.having("greets late"), world
         assert not world.returned() & world.having(*REFUSING), world
 
@@ -171,10 +182,11 @@ def test_a_host_below_min_healthy_spreads_the_mail(worlds):
     for world in those(worlds, lambda world: len(world.having("healthy")) < world.wanted[0]):
         if world.host.max_answers == 1 and world.having("healthy", "pending"):
             continue  # The only address of each answer must be a healthy one.
-        if nothing_passes(world) and world.having("greets late") and world.having(*REFUSING):
+        if nothing_passes(world) and most_greet_late(world) and world.having(*REFUSING):
             continue  # The test above applies.
         spread = set().union(*world.answers()[0])
-        assert len(spread) >= min(world.wanted[0], len(world.having(*STATES))), world
+        fit = world.having(*STATES) - world.having("keeps", "does not filter", "rejects and keeps")
+        assert len(spread) >= min(world.wanted[0], len(fit)), world
 
 
 def test_harmless_addresses_come_first_and_pending_ones_before_failed_ones(worlds):

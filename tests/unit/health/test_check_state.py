@@ -8,6 +8,7 @@ from rrdns.health.check_state import noticing_seconds, valid_seconds
 from rrdns.health.events import change_events
 from rrdns.health.state import carried_over, configured, expired, new_state, next_seconds, step
 from rrdns.health.watched import WatchedTarget
+from rrdns.model.assessment import Failure
 from rrdns.model.targets import (
     AgentSettings,
     Caution,
@@ -39,6 +40,8 @@ UNFILTERED = ProbeResult(Reason.UNFILTERED, "message", 250)
 LIMITED = ProbeResult(Reason.RATE_LIMITED, "banner", 421, "too many connections from us")
 GREYLISTED = ProbeResult(Reason.GREYLISTED, "rcpt", 450)
 NOTHING = ProbeResult(Reason.INCONCLUSIVE)
+REJECTS = replace(REFUSES, code=554)
+SLOW_LIKE_OTHERS = replace(NOTHING, phase="rcpt", warning=CheckWarning(Caution.SLOW, ""))
 
 
 def after(state, kind, *results, now=1.0, settings=SETTINGS):
@@ -70,7 +73,13 @@ for _kind in (TRANSACTION, AGENT, COMMAND):
         (TRANSACTION, [REFUSES, REFUSES, GREYLISTED], Verdict.UP),
         (TRANSACTION, [UNFILTERED, UNFILTERED, GREYLISTED], Verdict.DOWN),
         (TRANSACTION, [UNFILTERED, replace(GREYLISTED, phase="message")], Verdict.DOWN),
-        (TRANSACTION, [ProbeResult(Reason.STALLS, "message"), GREYLISTED], Verdict.DOWN),
+        # A harmless failure lasts while it is seen, and a rejection until its step is reached.
+        (TRANSACTION, [ProbeResult(Reason.STALLS, "message"), GREYLISTED], Verdict.UP),
+        (TRANSACTION, [REFUSES, REFUSES, replace(NOTHING, phase="mail")], Verdict.UP),
+        (TRANSACTION, [REJECTS, REJECTS, replace(NOTHING, phase="mail")], Verdict.DOWN),
+        (TRANSACTION, [REJECTS, REJECTS, GREYLISTED], Verdict.UP),
+        (TRANSACTION, [ProbeResult(Reason.STALLS, "rcpt"), SLOW_LIKE_OTHERS], Verdict.DOWN),
+        (TRANSACTION, [UNFILTERED, REJECTS, REJECTS, GREYLISTED], Verdict.DOWN),
         # A rate limit resets no counter.
         (TRANSACTION, [REFUSES, LIMITED, REFUSES], Verdict.DOWN),
         (TRANSACTION, [REFUSES, REFUSES, OK, LIMITED, OK], Verdict.UP),
@@ -142,10 +151,37 @@ def test_a_rate_limit_shows_that_an_unreachable_node_is_back():
     assert after(UP, FAST, mute, mute, LIMITED).verdict is Verdict.DOWN
 
 
-def test_a_node_that_rejected_the_postmaster_is_asked_again_after_an_outage():
-    state = after(UP, TRANSACTION, replace(OK, memory=Memory(postmaster=False)))
-    assert after(state, FAST, DEAD, OK).memory.postmaster is False
-    assert after(state, FAST, DEAD, DEAD).memory.postmaster is None
+def test_one_deferral_removes_no_node_even_with_fall_1():
+    settings = replace(SETTINGS, fall=1)
+    assert after(UP, TRANSACTION, REFUSES, settings=settings).verdict is Verdict.UP
+    assert after(UP, TRANSACTION, REFUSES, REFUSES, settings=settings).verdict is Verdict.DOWN
+
+
+def test_a_block_list_does_not_hide_a_dead_filter():
+    state = after(UP, TRANSACTION, UNFILTERED, REJECTS)
+    assert state.checks[TRANSACTION].failure == UNFILTERED
+    assert state.assessment.failures == {Failure.UNFILTERED, Failure.REJECTS}
+
+
+@pytest.mark.parametrize(
+    ("kind", "results", "passed", "failed"),
+    [
+        (TRANSACTION, [REFUSES] * 2, "fast agent command", "rcpt"),
+        (TRANSACTION, [replace(REFUSES, phase="banner")] * 2, "fast agent command", "mail"),
+        (TRANSACTION, [replace(UNFILTERED, missed=("eicar",))], "fast agent command", "eicar"),
+        (TRANSACTION, [UNFILTERED, REJECTS], "fast agent command", "gtube eicar rcpt"),
+        (TRANSACTION, [GREYLISTED], "fast agent command", ""),
+        (TRANSACTION, [ProbeResult(Reason.OK, tested=("mail",))], "fast agent command mail", ""),
+        (FAST, [DEAD] * 2, "agent command", "fast"),
+        # A vote of "up" says it all.
+        (TRANSACTION, [ProbeResult(Reason.OK, tested=("mail", "rcpt"))], "", ""),
+    ],
+)
+def test_the_evidence_for_a_cluster(kind, results, passed, failed):
+    state = UP
+    for result in results:
+        state = step(state, kind, result, 1.0, SETTINGS)
+    assert state.assessment.evidence == (set(passed.split()), set(failed.split()))
 
 
 def test_slow_checks_work_without_a_fast_one():

@@ -5,9 +5,7 @@ from dataclasses import replace
 import pytest
 
 from rrdns.health.transaction import (
-    asks_for_postmaster,
     goes_on,
-    judge_default,
     judge_messages,
     judge_reply,
     sending_order,
@@ -73,59 +71,6 @@ def test_an_oversized_reply_is_a_protocol_error_and_no_refusal():
     assert judge_reply(reply, FULL, Check.EHLO).reason is Reason.PROTOCOL
 
 
-# --- the default check ----------------------------------------------------------------------------
-
-POSTMASTER = {
-    "+": ProbeResult(Reason.OK, None, 250),
-    "4": ProbeResult(Reason.BUSY, "rcpt", 451, "4.3.2 Internal server error"),
-    "5": ProbeResult(Reason.REJECTED, "rcpt", 550, "Administrative prohibition"),
-    "g": ProbeResult(Reason.GREYLISTED, "rcpt", 450, "Greylisted"),
-    "l": ProbeResult(Reason.RATE_LIMITED, "rcpt", 451, "Too many recipients"),
-    "s": ProbeResult(Reason.TIMEOUT, "rcpt"),
-    "m": ProbeResult(Reason.BUSY, "mail", 451),
-}
-
-
-def default_checks(letters):
-    """Run the default check every 30 s; return the last result, and when it sent RCPT TO."""
-    memory, asked = NEW, []
-    for number, letter in enumerate(letters):
-        now = 30.0 * number
-        asks = asks_for_postmaster(memory, now)
-        asked += [now] * asks
-        reply = POSTMASTER[letter if asks or letter == "m" else "+"]
-        result = judge_default(reply, IMPLICIT, Check.EHLO, memory, now)
-        memory = result.memory or memory
-    return result, asked
-
-
-@pytest.mark.parametrize(
-    ("letters", "expected", "last_step"),
-    [
-        ("+", PASSED, "rcpt"),
-        ("+4", REFUSES, None),
-        ("m", REFUSES, None),
-        ("4", (Reason.OK, Caution.INCONCLUSIVE), "mail"),
-        ("444", (Reason.OK, Caution.INCONCLUSIVE), "mail"),
-        ("4+", PASSED, "rcpt"),
-        ("4+4", REFUSES, None),
-        ("+g", (Reason.OK, Caution.GREYLISTED), "mail"),
-        ("+l", (Reason.RATE_LIMITED, None), None),
-        ("+s", UNJUDGED, None),
-        ("5", PASSED, "mail"),
-        ("+54", PASSED, "mail"),
-    ],
-)
-def test_only_a_deferral_of_a_postmaster_that_was_accepted_fails(letters, expected, last_step):
-    result, _ = default_checks(letters)
-    assert (summary(result), [None, *result.tested][-1]) == (expected, last_step)
-
-
-def test_the_default_check_does_not_fill_the_log_of_a_node_with_rejections():
-    assert default_checks("5" * 300)[1] == [0]
-    assert default_checks("4" * 300)[1] == [0, 30, 330, 1530, 5130, 8730]
-
-
 # --- test messages --------------------------------------------------------------------------------
 
 MESSAGE = {
@@ -133,6 +78,8 @@ MESSAGE = {
     "5": ProbeResult(Reason.OK, None, 554, "5.7.1 Spam message rejected"),
     "4": ProbeResult(Reason.BUSY, "message", 451, "4.7.1 Service unavailable"),
     "H": ProbeResult(Reason.BUSY, "message", 451, "4.7.1 Timeout", {"message": 8.0}),
+    "S": ProbeResult(Reason.OK, None, 250, "queued", {"message": 6.0}),
+    "c": ProbeResult(Reason.BUSY, "message", 421, "4.7.0 Server closing connection"),
     "t": ProbeResult(Reason.BUSY, "message", 451, "4.7.1 Try again later"),
     "g": ProbeResult(Reason.GREYLISTED, "message", 451, "Greylisted"),
     "l": ProbeResult(Reason.RATE_LIMITED, "mail", 450),
@@ -150,7 +97,7 @@ def messages(rounds, memory=NEW, settings=FULL):
             replies[name] = MESSAGE[letter]
         assert len(word) == 3 or not goes_on(replies, settings, memory)
         result = judge_messages(replies, settings, Check.EHLO, memory)
-        memory = result.memory
+        memory = result.memory or memory
     return result
 
 
@@ -159,16 +106,22 @@ def messages(rounds, memory=NEW, settings=FULL):
     [
         ("255", PASSED, "control gtube eicar"),
         ("225", (Reason.OK, Caution.NEVER_REFUSED), "control gtube"),
-        ("255 22", (Reason.UNFILTERED, None), ""),
+        ("255 222", (Reason.UNFILTERED, None), ""),
+        # A slow filter delays the failover by one sample only; the next run sends them all.
+        ("255 2S", (Reason.UNFILTERED, None), ""),
+        ("255 2S 2SS", (Reason.UNFILTERED, None), ""),
         ("255 252", (Reason.UNFILTERED, None), ""),
         ("555 52l", (Reason.UNFILTERED, None), ""),
-        ("555 52s", (Reason.STALLS, None), ""),
+        ("555 52s", (Reason.UNFILTERED, None), ""),
+        ("22s", (Reason.STALLS, None), ""),
+        # 421 says that the node is closing, not what it thinks of the sample.
+        ("2c5", REFUSES, ""),
         # soft_bounce
         ("244", PASSED, "control gtube eicar"),
-        ("244 22", (Reason.UNFILTERED, None), ""),
+        ("244 222", (Reason.UNFILTERED, None), ""),
         # A single deferral does not turn a node that filters after the queue into a broken one.
         ("222 244 222", (Reason.OK, Caution.NEVER_REFUSED), "control"),
-        ("222 244 244 22", (Reason.UNFILTERED, None), ""),
+        ("222 244 244 222", (Reason.UNFILTERED, None), ""),
         ("25g", (Reason.GREYLISTED, Caution.GREYLISTED), ""),
         ("255 25t", (Reason.GREYLISTED, Caution.GREYLISTED), ""),
         # Without a control, nothing is claimed, but the samples can still fail.
@@ -186,12 +139,40 @@ def messages(rounds, memory=NEW, settings=FULL):
         ("255 t55", (Reason.OK, Caution.CONTROL_REJECTED), ""),
         # Once the sender is repaired, the refusals of a node that rejected everything are void.
         ("555 225", (Reason.OK, Caution.NEVER_REFUSED), "control gtube"),
+        # But a node that now accepts everything has lost its filter.
+        ("555 222 222", (Reason.UNFILTERED, None), ""),
+        # A brief rejection of all mail teaches nothing, even if it begins after the control.
+        ("225 555 555 225", (Reason.OK, Caution.NEVER_REFUSED), "control gtube"),
+        ("225 255 555 225", (Reason.OK, Caution.NEVER_REFUSED), "control gtube"),
     ],
 )
 def test_a_refused_sample_counts_only_beside_an_accepted_control(rounds, expected, tested):
     result = messages(rounds)
     assert summary(result) == expected
     assert [step for step in result.tested if step in (CONTROL, *BOTH)] == tested.split()
+
+
+@pytest.mark.parametrize(
+    ("rounds", "suspected"),
+    [
+        ("222", (Reason.UNFILTERED, BOTH)),
+        ("555", (Reason.REFUSES_MAIL, ())),
+        ("255 555", (Reason.REFUSES_MAIL, ())),
+        ("225", None),
+        ("g55", None),
+    ],
+)
+def test_what_only_a_witness_can_decide(rounds, suspected):
+    failure = messages(rounds).suspected
+    assert (failure and (failure.reason, failure.missed)) == suspected
+
+
+def test_a_dead_filter_is_reported_with_both_samples():
+    result = messages("255 222")
+    assert result.text == (
+        "accepted test spam (GTUBE) and the test virus (EICAR), which it used to reject"
+    )
+    assert result.by_memory
 
 
 def test_refusals_that_an_earlier_release_recorded_still_count():

@@ -1,8 +1,10 @@
 """Tests when a server votes in a cluster, and when it asks the others to check a target."""
 
 import pytest
-from support.worlds.assessments import fast_state, fresh
+from support.worlds.assessments import DEFAULTS, fast_state, fast_step, fresh
 
+from rrdns.health.damping import STEADY
+from rrdns.health.state import outvoted
 from rrdns.model.targets import Check, ProbeResult, ProbeSettings, Reason, Verdict
 
 UP, DOWN, UNKNOWN = Verdict.UP, Verdict.DOWN, Verdict.UNKNOWN
@@ -35,3 +37,29 @@ def test_a_first_failure_raises_doubt():
     well, doubted = fast_state(UP, last=OK), fast_state(UP, failures=1, last=REFUSED)
     dead = fast_state(DOWN, failures=3, last=REFUSED)
     assert [state.is_doubted for state in (well, doubted, dead)] == [False, True, False]
+
+
+def outage(state, at):
+    for offset, result in enumerate([REFUSED] * 2 + [OK] * 3):
+        state = fast_step(state, result, at + offset)
+    return state
+
+
+def test_an_outvoted_outage_is_no_flapping():
+    state = fast_step(fresh(), OK, 0.0)
+    for at in (10.0, 20.0, 30.0, 40.0):
+        state = outvoted(outage(state, at), at + 5, DEFAULTS)
+        assert state.flaps == STEADY
+    assert not outage(state, 50.0).assessment.is_damped
+
+
+def test_an_outvoted_outage_leaves_the_real_ones_on_record():
+    state = outage(fast_step(fresh(), OK, 0.0), 10.0)
+    state = outvoted(outage(state, 20.0), 25.0, DEFAULTS)
+    assert not state.assessment.is_damped
+    assert outage(state, 30.0).assessment.is_damped
+
+
+def test_a_late_notice_does_not_excuse_the_next_outage():
+    down = fast_state(DOWN, failures=2, last=REFUSED)
+    assert outvoted(down, 1.0, DEFAULTS) is down

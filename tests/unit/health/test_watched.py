@@ -2,9 +2,9 @@
 
 from dataclasses import replace
 
-from support.worlds.assessments import fast_step, fresh
+from support.worlds.assessments import fast_state, fast_step, fresh
 
-from rrdns.health.watched import REFUSED_HERE, Passed, WatchedTarget
+from rrdns.health.watched import Passed, WatchedTarget
 from rrdns.model.targets import (
     Check,
     ProbeResult,
@@ -74,12 +74,27 @@ def test_a_stall_is_excused_and_nothing_lies_in_the_future() -> None:
     assert (unknown.quiet_since, unknown.state.fast.renewed_at) == (150, None)
 
 
+def test_the_other_nodes_have_one_target_for_each_family_if_possible_one_that_is_up() -> None:
+    def watched(address: str, used_by: str, verdict: Verdict) -> WatchedTarget:
+        return WatchedTarget(Target(address, SETTINGS), used_by, fast_state(verdict), 0.0)
+
+    everyone = [
+        watched("192.0.2.1", "a/primary", Verdict.UP),
+        watched("192.0.2.2", "a/secondary", Verdict.UP),
+        watched("192.0.2.3", "b/primary", Verdict.UP),
+        watched("192.0.2.4", "b/secondary", Verdict.DOWN),
+        watched("2001:db8::3", "b/primary", Verdict.DOWN),
+    ]
+    others = everyone[0].other_nodes(everyone)
+    assert {target.address for target in others} == {"192.0.2.3", "2001:db8::3"}
+
+
 def test_the_log_names_a_target_and_its_users() -> None:
     assert up(100).words == "address=192.0.2.1 port=25 check=tcp used_by=words"
 
 
 def test_a_firewall_of_ours_that_lets_others_through_refuses_a_node_for_a_reason() -> None:
-    refused, passed = ProbeResult(Reason.LOCAL, "connect", None, REFUSED_HERE), Passed()
+    refused, passed = ProbeResult(Reason.LOCAL, "connect", is_firewalled=True), Passed()
     one, other, far = up(100), up(100), up(100)
     far.target = Target("2001:db8::1", SETTINGS)
     slow = ProbeResult(Reason.OK, seconds={"connect": 0.5})

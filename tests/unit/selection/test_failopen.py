@@ -27,14 +27,17 @@ def selected(v4, v6="", need=1, drained="", **options):
 @pytest.mark.parametrize(
     ("v4", "v6", "wanted"),
     [
-        ("c t t", "", ("23", "")),
+        # An unreachable node may only have banned the name server, unless the others greet late.
+        ("c t t", "", ("123", "")),
+        ("c r c", "", ("123", "")),
+        ("x c", "", ("12", "")),
+        ("s c c", "", ("123", "")),
         ("s s c", "", ("12", "")),
-        ("c r c", "", ("2", "")),
-        ("x c", "", ("1", "")),
         # Any of these failures may be the checks' own.
         ("r r r", "", ("123", "")),
         ("r r t", "", ("123", "")),
-        ("r t c", "", ("12", "")),
+        ("r t c", "", ("123", "")),
+        ("r v v", "", ("123", "")),
         ("s t t", "", ("123", "")),
         ("d m t", "", ("123", "")),
         # A harm that most nodes do not show is real, and so is a further fault.
@@ -42,15 +45,11 @@ def selected(v4, v6="", need=1, drained="", **options):
         ("v s t", "", ("23", "")),
         ("r r v", "", ("12", "")),
         ("r K K", "", ("1", "")),
-        ("r r C", "", ("12", "")),
+        ("r r C", "", ("123", "")),
         # Each way of failing stays with its lowest tier.
-        ("c 2t", "", ("2", "")),
+        ("c 2t", "", ("12", "")),
         ("t 2t", "", ("1", "")),
         ("t 2r 3r", "", ("12", "")),
-        # The IPv6 health checks reveal that node 1 is dead. Node 3 has no IPv6 address, so it is
-        # still returned.
-        ("d d d", "d u", ("23", "2")),
-        # If every IPv6 check fails too, those checks say nothing about single nodes.
         ("d d d", "d d", ("123", "12")),
         # A drain requested by a node's agent is treated like an operator's drain.
         ("a d", "", ("2", "")),
@@ -94,6 +93,9 @@ def test_an_answer_has_one_failing_address_while_another_host_is_healthy(v4, v6,
         ("r r t", "", "3"),
         ("r r r", "", "123*"),
         ("r K", "", "1"),
+        # Most nodes reject the checks alike, so the one that is switched off does not replace them.
+        ("r r c", "", "12*"),
+        ("r r c", "3", "12*"),
         ("s t c", "", "2"),
         ("s s c", "", "12*"),
         # A node that takes no connection does no harm now, but may when it is back.
@@ -128,9 +130,10 @@ def test_the_least_harmful_addresses_are_returned_while_another_host_works(v4, d
         ("u r d 2c t", 4, "1345", "1345"),
         ("u t p p", 3, "134", "134"),
         ("u a r", 3, "13", "13"),
-        ("r r t c", 3, "123", "134*"),
+        ("r r t c", 3, "1234", "134*"),
+        ("u v k t", 3, "14", "14"),
         ("t t r", 3, "123", "123*"),
-        ("s c c", 2, "1", "12*"),
+        ("s s c", 3, "12", "123*"),
     ],
 )
 def test_min_healthy_is_filled_up_with_the_least_harmful(v4, need, alone, beside_another_host):

@@ -99,7 +99,7 @@ def test_one_family(
         ("u u", "u u", count(1), ("12", "12")),
         ("u u", "d u", count(1), ("12", "2")),
         ("u u", "d d", count(1), ("12", "")),
-        ("d d", "d u", count(1), ("2", "2")),
+        ("d d", "d u", count(1), ("12", "2")),
         ("d d", "d d", count(1), ("12", "12")),
         ("u u", "u d", count(2), ("12", "")),
         ("u d", "u d", count(2), ("12", "12")),

@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 from support.worlds.assessments import fast_state, fresh
 
-from rrdns.model.targets import Check, Memory, TargetKey, Verdict
+from rrdns.model.targets import Check, CheckKind, Memory, TargetKey, Verdict
 from rrdns.store.verdicts import EXPIRY_SECONDS, VerdictFile
 
 UP = TargetKey("192.0.2.1", 25, Check.EHLO)
@@ -48,14 +48,22 @@ def test_verdicts_expire_after_five_minutes_by_their_last_probe(tmp_path: Path) 
     [
         (Memory(frozenset({"gtube"}), control=True),) * 2,
         (Memory(frozenset({"gtube"}), control=False),) * 2,
-        (Memory(postmaster=True),) * 2,
-        (Memory(frozenset({"eicar"}), postmaster=False), Memory(frozenset({"eicar"}))),
+        (Memory(null_sender=True),) * 2,
+        # Earlier releases saved only the postmaster, which implies the sender.
+        (Memory(postmaster=True), Memory(null_sender=True, postmaster=True)),
     ],
 )
 def test_what_a_node_has_accepted_and_refused_never_expires(tmp_path, memory, restored):
     store = VerdictFile(tmp_path)
     store.save({UP: replace(STATES[UP], memory=memory)}, monotonic_now=1000.0, unix_now=5000.0)
     assert store.restore(0.0, 1e6)[UP].memory == restored
+
+
+def test_a_restart_does_not_return_a_node_that_owes_a_check(tmp_path):
+    store, owed = VerdictFile(tmp_path), frozenset({CheckKind.AGENT})
+    store.save({UP: replace(STATES[UP], must_pass=owed)}, monotonic_now=1000.0, unix_now=5000.0)
+    restored = store.restore(0.0, 1e6)[UP]
+    assert (restored.must_pass, restored.assessment.is_pending) == (owed, True)
 
 
 def test_verdicts_from_the_future_are_not_trusted(tmp_path: Path) -> None:

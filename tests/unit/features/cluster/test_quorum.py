@@ -2,8 +2,8 @@ import pytest
 from support.worlds.assessments import Assessed
 
 from rrdns.features.cluster.model import ALL, ANY, MAJORITY, Quorum
-from rrdns.features.cluster.quorum import decide, disagreement, pooled
-from rrdns.model.assessment import Assessment
+from rrdns.features.cluster.quorum import ballot, decide, disagreement, outvoted_outages, pooled
+from rrdns.model.assessment import Assessment, Evidence
 from rrdns.model.targets import Check, ProbeResult, Reason, TargetKey, Verdict
 
 UP, DOWN, UNKNOWN = Verdict.UP, Verdict.DOWN, Verdict.UNKNOWN
@@ -68,15 +68,72 @@ def test_the_quorum_decides_about_flap_damping(wanting, quorum, is_damped):
 @pytest.mark.parametrize(
     ("own", "others", "label"),
     [
-        (Assessed.PENDING, UP, "pending"),
+        (Assessment(is_pending=True, is_awaited=True), UP, "pending"),
+        # This server's checks have run since the drain, and cannot tell or are outvoted.
+        (Assessed.PENDING, UP, "up"),
         (Assessed.PENDING, DOWN, "down"),
-        (Assessment(DOWN, is_pending=True), UP, "down"),
+        (Assessment(DOWN, is_pending=True), UP, "up"),
         (Assessment(is_pending=True, is_unchecked=True), UP, "up"),
     ],
 )
 def test_no_vote_returns_a_target_that_has_yet_to_pass_the_local_checks(own, others, label):
     votes = {"a": {}, "b": {ONE: others}, "c": {ONE: others}}
     assert pooled({ONE: own}, votes, {}, MAJORITY)[ONE].label == label
+
+
+def member(words):
+    """Return a member's assessment from its evidence, such as ``+fast -rcpt``, or its bare vote."""
+    if words in (UP, DOWN):
+        return Assessment(Verdict(words), is_certain=True)
+    passed, failed = (frozenset(w[1:] for w in words.split() if w[0] == sign) for sign in "+-")
+    return Assessment(
+        DOWN if failed else UP, is_certain=bool(failed), evidence=Evidence(passed, failed)
+    )
+
+
+def voted(*members, own=None):
+    ballots = {str(n): ballot({ONE: member(words)}) for n, words in enumerate(members)}
+    votes, details = ({name: each[part] for name, each in ballots.items()} for part in (0, 1))
+    return pooled({ONE: own or member(members[0])}, votes, {}, MAJORITY, details)[ONE]
+
+
+NO_SCANNER = "+fast +mail +rcpt +control +gtube"
+
+
+@pytest.mark.parametrize(
+    ("members", "verdict"),
+    [
+        (("-fast", NO_SCANNER, NO_SCANNER), UP),
+        (("+fast -rcpt", NO_SCANNER, NO_SCANNER), UP),
+        (("+fast -gtube", NO_SCANNER, "up"), UP),
+        # Members that cannot judge what failed outvote nobody.
+        (("+fast -eicar", NO_SCANNER, NO_SCANNER), DOWN),
+        (("+fast -rcpt", "+fast +mail", "+fast"), DOWN),
+        (("+fast -agent", NO_SCANNER, NO_SCANNER), DOWN),
+        # Each check has its own vote, but two failures of one check add up.
+        (("-fast", "+fast -rcpt", "up"), UP),
+        (("+fast -mail", "+fast -rcpt", "up"), DOWN),
+        # A member of an earlier release does not say what failed.
+        (("down", "up", "up"), UP),
+        (("down", "-fast", "up"), DOWN),
+    ],
+)
+def test_each_check_is_decided_by_the_members_that_can_judge_it(members, verdict):
+    assert voted(*members).verdict is verdict
+
+
+def test_members_that_have_not_passed_everything_return_no_pending_target():
+    assert voted("+fast", "+fast", own=Assessed.PENDING).label == "pending"
+
+
+@pytest.mark.parametrize(("cluster", "outvoted"), [([UP, UP], [ONE]), ([UP, DOWN, UP], [])])
+def test_an_outage_is_outvoted_if_the_cluster_never_confirmed_it(cluster, outvoted):
+    outages = {}
+    for verdict in cluster:
+        assert outvoted_outages(outages, {ONE: Assessed.DOWN}, {ONE: Assessment(verdict)}) == []
+    healthy = {ONE: Assessed.UP, TWO: Assessed.UP}
+    assert outvoted_outages(outages, healthy, healthy) == outvoted
+    assert outages == {}
 
 
 def test_flap_damping_works_while_all_servers_abstain():

@@ -1,0 +1,56 @@
+"""Replays one sequence: `make simulate ARGS="SETUP EVENT..."`. Exits with 1 if it fails."""
+
+import asyncio
+import logging
+import sys
+
+from support.stages.scheduler import VirtualLoop
+
+from rrdns.health.events import describe_result
+from simulation import lookalikes, properties, world
+from simulation.conditions import CONDITIONS
+from simulation.network import Network
+from simulation.scheduled import through_the_scheduler
+from simulation.search import Search
+from simulation.setups import SETUPS
+
+
+def describe(moment):
+    for server, states in moment.states.items():
+        headline = moment.headline(server)
+        yield f"  {server} returns {sorted(moment.returned(server))}; {headline.level.name}: {headline.flow}"
+        for node in moment.world.nodes:
+            for target in moment.targets(server)[node.number]:
+                state, met = states[target.key], node.met_by(server, target.family)
+                notes = [describe_result(each.failure) for each in state.failed.values()]
+                notes += [f"warning={warning.caution}" for _, warning in state.warnings]
+                yield f"    {target.address} {sorted(met)}: {state.assessment.label} {' '.join(notes)}"
+    for violation in properties.violations(moment):
+        excuse = lookalikes.explanation(moment.world, violation) or "NOT EXPLAINED"
+        yield f"  property {violation.property}, node {violation.node.number}: {violation.text} ({excuse})"
+
+
+async def replay(name, words):
+    lines = []
+    with Network().plugged_in() as network:
+        search = Search(name, network)
+        for count in range(len(words) + 1):
+            if count == len(words) or not words[count].startswith("+"):
+                lines += [f"after {' '.join(words[:count]) or 'the start'}"]
+                lines += describe(await search.settled(words[:count]))
+        lines += ["after a further restart", *describe(await search.restarted(words))]
+        await search.judge(words)
+    lines += ["through the real scheduler", *describe(await through_the_scheduler(name, words))]
+    sys.stdout.write("\n".join([*lines, *search.report(), ""]))
+    return bool(search.failures)
+
+
+if __name__ == "__main__":
+    if len(sys.argv) < 2 or sys.argv[1] not in SETUPS:
+        sys.exit(
+            f"{__doc__}\n\nSetups: {' '.join(SETUPS)}\nConditions: {' '.join(CONDITIONS)}\n\n"
+            f"{world.__doc__}"
+        )
+    logging.disable(logging.WARNING)
+    with asyncio.Runner(loop_factory=VirtualLoop) as runner:
+        sys.exit(runner.run(replay(sys.argv[1], tuple(sys.argv[2:]))))

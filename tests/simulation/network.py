@@ -1,0 +1,89 @@
+"""Stands in for the sockets: runs the real SMTP dialogues against the replies of a world's nodes."""
+
+import asyncio
+from contextlib import ExitStack, contextmanager
+from dataclasses import replace
+from functools import cache
+from unittest.mock import patch
+
+from rrdns.model.targets import Caution, CheckWarning, ProbeResult, Reason
+from rrdns.prober import scheduler, transaction_check
+from rrdns.prober.agent_check import parse_reply
+from rrdns.smtp.dialogue import Dialogue, DialogueResult, Send
+from simulation.conditions import NO_ROUTE, REFUSED, SILENT, SLOW, WORKING, replies_of
+
+# Longer than the checks' timeouts. Real senders wait for minutes.
+_DELAYS = {SLOW: 17.0, SILENT: float("inf")}
+_CONNECT_ERRORS = {REFUSED: Reason.UNREACHABLE, NO_ROUTE: Reason.LOCAL}
+_replies_of = cache(replies_of)
+
+
+class Network:
+    """The nodes of `world`, as the probes meet them; with `takes_time`, a probe waits."""
+
+    def __init__(self, *, takes_time=False):
+        self.world = None
+        self._takes_time = takes_time
+        self._send = transaction_check._send
+        self._sent = {}
+
+    @contextmanager
+    def plugged_in(self):
+        with ExitStack() as stack:
+            stack.enter_context(patch.object(transaction_check, "probe", self.probe))
+            stack.enter_context(patch.object(scheduler, "check_agent", self.check_agent))
+            if not self._takes_time:
+                stack.enter_context(patch.object(transaction_check, "_send", self._send_once))
+            yield self
+
+    def conditions(self, target):
+        node = self.world.nodes[int(target.address[-1]) - 1]
+        return node.met_by(target.settings.helo.partition(".")[0], target.family)
+
+    async def probe(self, target, *, helo=None, on_verdict=None, new_dialogue=None, **_):
+        settings = target.settings
+        dialogue = new_dialogue("ns") if new_dialogue else Dialogue(settings.check, "ns")
+        result = _talk(_replies_of(self.conditions(target)), dialogue, settings)
+        if self._takes_time:
+            await asyncio.sleep(0.001 + sum(result.seconds.values()))
+        if on_verdict:
+            on_verdict(result)
+        return result
+
+    async def check_agent(self, target):
+        reply = _replies_of(self.conditions(target))["agent"]
+        if reply != REFUSED:
+            return parse_reply(reply)
+        warning = CheckWarning(Caution.AGENT_UNREACHABLE, "Connection refused")
+        return ProbeResult(Reason.INCONCLUSIVE, warning=warning)
+
+    async def _send_once(self, target, recipient, name, helo, transcript=None, patience=1):
+        """Send each message to each kind of node only once, and remember the reply."""
+        key = self.conditions(target), recipient, name, patience
+        if key not in self._sent:
+            self._sent[key] = await self._send(target, recipient, name, helo, transcript, patience)
+        return self._sent[key]
+
+
+def _talk(replies, dialogue, settings):
+    if reason := _CONNECT_ERRORS.get(replies["connect"]):
+        return ProbeResult(reason, "connect", None, replies["connect"])
+    step, limit, seconds = "greeting", settings.banner_timeout_seconds, {}
+    while True:
+        delay = _DELAYS.get(replies[step], 0.0)
+        seconds[dialogue.phase] = min(delay, limit)
+        if delay > limit:
+            return ProbeResult(Reason.TIMEOUT, dialogue.phase, seconds=seconds)
+        for event in dialogue.receive(f"{WORKING[step] if delay else replies[step]}\r\n".encode()):
+            if isinstance(event, DialogueResult):
+                tested = ("tcp", "banner", "ehlo") if event.result.ok else ()
+                return replace(event.result, seconds=seconds, tested=tested)
+            if isinstance(event, Send):
+                step, limit = _step_of(event), settings.command_timeout_seconds
+
+
+def _step_of(sent):
+    if not sent.summary:
+        return sent.data[:4].decode().lower()
+    # The second text is the beginning of EICAR in Base64.
+    return "gtube" if b"GTUBE-" in sent.data else "eicar" if b"WDVPIVAl" in sent.data else "control"

@@ -1,0 +1,108 @@
+"""Tries sequences of events, and reports the shortest one for each kind of violation."""
+
+import random
+from collections import Counter
+
+from simulation import lookalikes, properties
+from simulation.name_servers import QUICK_SECONDS, SETTLE_SECONDS, Moment, Simulator
+from simulation.setups import SETUPS
+from simulation.world import Event, World
+
+_START, _RESTART = Event.of("rebuild"), Event.of("restart@ns1")
+_RESTART_SECONDS = 60.0
+_ENDINGS = ("end-", "undrain", "restart", "repair")
+
+
+class Search:
+    """The sequences that have been tried in one setup.
+
+    - `failures` has the shortest sequence for each kind of violation that no look-alike explains.
+    - `explained` counts the other violations, by look-alike.
+    """
+
+    def __init__(self, name, network):
+        self.name, self.failures, self.explained, self.sequences = name, {}, Counter(), 0
+        self._simulator = Simulator(network)
+        self._fresh = {
+            (): self._simulator.happen(Moment(World.of(SETUPS[name]), 0.0, {}, {}), _START)
+        }
+        self._settled = {}
+
+    async def _just_after(self, words):
+        if words not in self._fresh:
+            event = Event.of(words[-1])
+            if event.is_quick:
+                before = await self._simulator.wait(
+                    await self._just_after(words[:-1]), QUICK_SECONDS
+                )
+            else:
+                before = await self.settled(words[:-1])
+            self._fresh[words] = self._simulator.happen(before, event)
+        return self._fresh[words]
+
+    async def settled(self, words):
+        """Return the moment at which the world has settled after these events."""
+        if words not in self._settled:
+            fresh = await self._just_after(words)
+            self._settled[words] = await self._simulator.wait(fresh, SETTLE_SECONDS)
+        return self._settled[words]
+
+    async def restarted(self, words):
+        """Return the moment soon after a restart of a server in that world."""
+        moment = self._simulator.happen(await self.settled(words), _RESTART)
+        return await self._simulator.wait(moment, _RESTART_SECONDS)
+
+    async def judge(self, words):
+        """Judge a sequence, the same with a restart, and the same after all has been repaired."""
+        self.sequences += 1
+        moment = await self.settled(words)
+        self._note(words, moment, properties.violations(moment))
+        restarted = await self.restarted(words)
+        self._note(words, moment, properties.a_restart_changes_nothing(moment, restarted))
+        repaired = await self.settled((*words, "repair"))
+        self._note((*words, "repair"), repaired, properties.violations(repaired))
+        for known in (self._fresh, self._settled):
+            known.pop((*words, "repair"), None)
+
+    def _note(self, words, moment, violations):
+        for violation in violations:
+            if lookalike := lookalikes.explanation(moment.world, violation):
+                self.explained[lookalike] += 1
+            else:
+                kind = violation.property, violation.text, *sorted(violation.node.names)
+                self.failures[kind] = min(self.failures.get(kind, words), words, key=len)
+
+    async def every_sequence(self, length, words=()):
+        """Judge all sequences of up to `length` events, of which the last may follow in seconds."""
+        await self.judge(words)
+        if len(words) < length:
+            for word in (await self.settled(words)).world.events():
+                await self.every_sequence(length, (*words, word))
+                if len(words) == length - 1 > 0:
+                    await self.judge((*words, f"+{word}"))
+
+    async def random_sequences(self, count, length):
+        """Judge seeded sequences after each of their events."""
+        for number in range(count):
+            words = ()
+            for words in _growing(self.name, number, length):
+                await self.judge(words)
+
+    def report(self):
+        """Return a command for each failure, the shortest first."""
+        return [
+            f'make simulate ARGS="{" ".join((self.name, *words))}"  # property {kind[0]}: {kind[1]}'
+            for kind, words in sorted(self.failures.items(), key=lambda each: len(each[1]))
+        ]
+
+
+def _growing(name, seed, length):
+    dice, world, words = random.Random(f"{name} {seed}"), World.of(SETUPS[name]), ()
+    for _ in range(length):
+        choices = list(world.events())
+        # Without many endings, every node would soon be broken in several ways.
+        endings = [word for word in (*choices, "repair") if word.startswith(_ENDINGS)]
+        word = dice.choice(endings if dice.random() < 0.4 else choices)
+        world = world.after(Event.of(word))
+        words = (*words, f"+{word}" if words and dice.random() < 0.3 else word)
+        yield words

@@ -1,0 +1,94 @@
+"""The configurations that a sequence starts from, with the conditions that are there at first."""
+
+import json
+from functools import cache
+from typing import NamedTuple
+
+from support.worlds.tables import configure
+
+from rrdns.model.index import index_of
+
+SAMPLES = {
+    "sender": "rrdns@monitor.example.com",
+    "recipient": "probe@check.example.com",
+    "samples": ["gtube", "eicar"],
+}
+
+
+class Setup(NamedTuple):
+    """One row of the table.
+
+    - `has` names its features: "default" or "samples" for the transaction check, "scanner", "agent"
+      and "ipv6". The search tries the conditions that need these.
+    - `at_first` are conditions of all nodes from before rrdns starts.
+    - `tiers` has the tier of each node. An added node has tier 1.
+    - `pools` says whether the last node serves mx2 alone. Otherwise all nodes serve mx1 and mx2.
+    """
+
+    has: str
+    at_first: str = ""
+    tiers: tuple = (1, 1, 1)
+    pools: bool = False
+    min_healthy: int = 1
+    servers: tuple = ("ns1",)
+
+
+CLUSTER = ("ns1", "ns2", "ns3")
+SETUPS = {
+    "default": Setup("default"),
+    "default-ipv6": Setup("default ipv6"),
+    "default-exim": Setup("default", at_first="no-postmaster"),
+    "default-cluster": Setup("default", servers=CLUSTER, tiers=(1, 1)),
+    "agent": Setup("default agent", tiers=(1, 1)),
+    "samples": Setup("samples scanner"),
+    "two-nodes": Setup("samples scanner", tiers=(1, 1)),
+    "no-scanner": Setup("samples", at_first="no-scanner"),
+    "after-queue": Setup("samples", at_first="after-queue", tiers=(1, 1)),
+    "spf": Setup("samples scanner", at_first="spf"),
+    "listed-ipv6": Setup("samples scanner ipv6", at_first="listed"),
+    "tiers": Setup("samples scanner", tiers=(1, 2)),
+    "pools": Setup("samples scanner", pools=True),
+    "min-healthy": Setup("samples scanner", min_healthy=2),
+    "cluster": Setup("samples", at_first="no-scanner", servers=CLUSTER, tiers=(1, 1)),
+}
+
+
+@cache
+def configuration(setup, count, server="ns1"):
+    """Return a server's configuration for `count` nodes, its index, and each node's targets."""
+    has = setup.has.split()
+    nodes = {
+        f"n{number}": {
+            "primary": [f"192.0.2.{number}", f"2001:db8::{number}"][: 1 + ("ipv6" in has)],
+            "tier": tier_of(setup, number),
+            "pool": pool_of(setup, number),
+        }
+        for number in range(1, count + 1)
+    }
+    # The HELO name tells the simulated network which server a probe comes from.
+    health = {"helo": f"{server}.example.com"}
+    health |= {"transaction": SAMPLES} if "samples" in has else {}
+    health |= {"agent": {"port": 2599}} if "agent" in has else {}
+    hosts = {
+        host: {"role": "primary", "pool": pool, "min_healthy": setup.min_healthy}
+        for host, pool in (("mx1", "a"), ("mx2", "b" if setup.pools else "a"))
+    }
+    zone = {"nameservers": {"ns1": "198.51.100.53"}, "hosts": hosts}
+    config = configure(
+        json.dumps({"health": health, "nodes": nodes, "zones": {"example.com": zone}})
+    )
+    index = index_of(config)
+    by_address = {target.address: target for target in index.targets}
+    targets = {
+        int(name[1:]): [by_address[address] for address in node["primary"]]
+        for name, node in nodes.items()
+    }
+    return config, index, targets
+
+
+def tier_of(setup, number):
+    return setup.tiers[number - 1] if number <= len(setup.tiers) else 1
+
+
+def pool_of(setup, number):
+    return "b" if setup.pools and number == len(setup.tiers) else "a"

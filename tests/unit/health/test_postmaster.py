@@ -1,0 +1,122 @@
+"""Tests how the default transaction check is judged, and how often it asks for the postmaster."""
+
+import pytest
+
+from rrdns.health.postmaster import asks_for_postmaster, judge_postmaster, judge_sender
+from rrdns.health.state import new_state, next_seconds, overridden, step
+from rrdns.model.targets import (
+    Caution,
+    Check,
+    CheckKind,
+    ProbeResult,
+    ProbeSettings,
+    Reason,
+    TransactionSettings,
+    Verdict,
+)
+
+IMPLICIT = TransactionSettings(is_implicit=True)
+SETTINGS = ProbeSettings(check=Check.NONE, transaction=IMPLICIT)
+KIND = CheckKind.TRANSACTION
+REPLIES = {
+    "+": ProbeResult(Reason.OK, None, 250),
+    "4": ProbeResult(Reason.BUSY, "rcpt", 451, "4.3.2 Internal server error"),
+    "5": ProbeResult(Reason.REJECTED, "rcpt", 550, "Administrative prohibition"),
+    "g": ProbeResult(Reason.GREYLISTED, "rcpt", 450, "Greylisted"),
+    "l": ProbeResult(Reason.RATE_LIMITED, "rcpt", 451, "Too many recipients"),
+    "s": ProbeResult(Reason.TIMEOUT, "rcpt"),
+    "m": ProbeResult(Reason.BUSY, "mail", 451),
+    "n": ProbeResult(Reason.REJECTED, "mail", 550, "No null sender"),
+}
+PASSED, REFUSES = (Reason.OK, None), (Reason.REFUSES_MAIL, None)
+
+
+def run(letters, *, has_witness=False, addresses=1):
+    """Run the check at its own pace; return the last state, and when RCPT TO was refused."""
+    state, now, refused = new_state(SETTINGS, 0.0), 0.0, []
+    for letter in letters:
+        reply, check = REPLIES[letter], state.checks[KIND]
+        if reply.phase == "mail":
+            result = judge_sender(reply, IMPLICIT, state.memory, check)
+        elif asks_for_postmaster(state.memory, check, now):
+            result = judge_postmaster(reply, IMPLICIT, state.memory, now, addresses)
+            refused += [now] * (not reply.ok)
+        else:
+            result = judge_sender(REPLIES["+"], IMPLICIT, state.memory, check)
+        state = step(state, KIND, (has_witness and result.suspected) or result, now, SETTINGS)
+        now += next_seconds(state, KIND, SETTINGS)
+    return state, refused
+
+
+@pytest.mark.parametrize(
+    ("letters", "expected", "last_step"),
+    [
+        ("+", PASSED, "rcpt"),
+        ("+4", REFUSES, None),
+        ("m", REFUSES, None),
+        ("4", (Reason.OK, Caution.INCONCLUSIVE), "mail"),
+        ("44444", (Reason.OK, Caution.INCONCLUSIVE), "mail"),
+        ("4+", PASSED, "rcpt"),
+        ("4+4", REFUSES, None),
+        ("+g", (Reason.OK, Caution.GREYLISTED), "mail"),
+        ("+l", (Reason.RATE_LIMITED, None), None),
+        ("+s", (Reason.INCONCLUSIVE, Caution.INCONCLUSIVE), None),
+        ("5", PASSED, "mail"),
+        ("+5", (Reason.OK, Caution.CONTROL_REJECTED), "mail"),
+        ("+55555", (Reason.OK, Caution.CONTROL_REJECTED), "mail"),
+        # A past block list entry does not switch the check off.
+        ("+54", REFUSES, None),
+        ("5" + "+" * 20 + "4", REFUSES, None),
+        ("n", (Reason.INCONCLUSIVE, None), None),
+        ("+n", (Reason.INCONCLUSIVE, Caution.INCONCLUSIVE), None),
+        ("5n", (Reason.INCONCLUSIVE, Caution.INCONCLUSIVE), None),
+    ],
+)
+def test_only_a_change_counts(letters, expected, last_step):
+    last = run(letters)[0].checks[KIND].last
+    assert (last.reason, last.warning and last.warning.caution) == expected
+    assert [None, *last.tested][-1] == last_step
+
+
+@pytest.mark.parametrize(
+    ("letters", "verdict"),
+    [
+        ("55", Verdict.UP),
+        ("+5", Verdict.UP),
+        ("+55", Verdict.DOWN),
+        ("+55++", Verdict.UP),
+        # Neither the pause nor another failure in between returns the node.
+        ("+555" + "5" * 20, Verdict.DOWN),
+        ("+555mm555", Verdict.DOWN),
+        ("+555" + "+" * 62, Verdict.UP),
+    ],
+)
+def test_a_node_that_begins_to_reject_is_out_beside_a_witness(letters, verdict):
+    assert run(letters, has_witness=True)[0].verdict is verdict
+
+
+@pytest.mark.parametrize("has_witness", [False, True])
+@pytest.mark.parametrize("addresses", [1, 2])
+@pytest.mark.parametrize("letters", ["5" * 300, "4" * 300, "+" + "5" * 300, "+" + "g" * 300])
+def test_fail2ban_never_counts_five_refusals_in_ten_minutes(letters, addresses, has_witness):
+    _, refused = run(letters, has_witness=has_witness, addresses=addresses)
+    most = max(sum(0 <= other - at < 600 for other in refused) for at in refused)
+    assert most * addresses < 5
+    assert len(refused) >= 5
+
+
+def test_the_end_of_a_drain_ends_the_pause():
+    state, _ = run("+555", has_witness=True)
+    assert not asks_for_postmaster(state.memory, state.checks[KIND], 100.0)
+    for override in (Verdict.DOWN, None):
+        state = overridden(state, override, 100.0, SETTINGS)
+    assert asks_for_postmaster(state.memory, state.checks[KIND], 100.0)
+
+
+def test_after_a_drain_the_default_check_needs_only_a_result():
+    state, _ = run("+")
+    for override in (Verdict.DOWN, None):
+        state = overridden(state, override, 100.0, SETTINGS)
+    assert state.assessment.is_pending
+    result = judge_sender(REPLIES["n"], IMPLICIT, state.memory, state.checks[KIND])
+    assert step(state, KIND, result, 101.0, SETTINGS).assessment.counts_as_healthy
