@@ -23,7 +23,7 @@ groups:
         for: 20s
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $labels.node }}/{{ $labels.role }} ({{ $labels.address }}) takes no mail"
+          summary: "{{ $labels.node }} ({{ $labels.address }}) takes no mail"
           description: >-
             The fast health check from {{ $labels.instance }} fails, or its cluster voted the
             address down. The address is out of DNS unless its host is failing open. `rrdns probe {{
@@ -40,7 +40,7 @@ groups:
         for: 20s
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $labels.node }}/{{ $labels.role }} ({{ $labels.address }}) refuses mail"
+          summary: "{{ $labels.node }} ({{ $labels.address }}) refuses mail"
           description: >-
             The node sends its SMTP greeting, but the transaction check gets an error reply. Look
             for a dead filter or a full disk. `rrdns probe {{ $labels.node }}` shows the reply.
@@ -56,9 +56,7 @@ groups:
         for: 20s
         labels: {severity: ticket}
         annotations:
-          summary: >-
-            {{ $labels.node }}/{{ $labels.role }} ({{ $labels.address }}) stalls during a mail
-            transaction
+          summary: "{{ $labels.node }} ({{ $labels.address }}) stalls during a mail transaction"
           description: >-
             The node sends its SMTP greeting, but the transaction check times out. Look for a filter
             or virus scanner that hangs. `rrdns probe {{ $labels.node }}` shows the step.
@@ -74,10 +72,11 @@ groups:
         for: 20s
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $labels.node }}/{{ $labels.role }} ({{ $labels.address }}) does not filter"
+          summary: "{{ $labels.node }} ({{ $labels.address }}) does not filter"
           description: >-
-            The node accepted a test spam or test virus that it used to reject. It is out of DNS
+            The node accepted a test spam or test virus that it should reject. It is out of DNS
             unless its host is failing open. Look for a dead filter that the mail server bypasses.
+            If you removed a scanner on purpose, run `rrdns node reset {{ $labels.node }}`.
           runbook: docs/troubleshooting.md#a-node-is-down
 
       - alert: RrdnsNodeCheckFailed
@@ -90,9 +89,7 @@ groups:
         for: 20s
         labels: {severity: ticket}
         annotations:
-          summary: >-
-            {{ $labels.node }}/{{ $labels.role }} ({{ $labels.address }}) fails the {{ $labels.check
-            }} check
+          summary: "{{ $labels.node }} ({{ $labels.address }}) fails the {{ $labels.check }} check"
           description: >-
             The address is out of DNS unless its host is failing open. `rrdns probe {{ $labels.node
             }}` shows the result of each check.
@@ -108,11 +105,11 @@ groups:
         for: 20s
         labels: {severity: ticket}
         annotations:
-          summary: >-
-            {{ $labels.node }}/{{ $labels.role }} ({{ $labels.address }}) has yet to pass its checks
+          summary: "{{ $labels.node }} ({{ $labels.address }}) has yet to pass its checks"
           description: >-
             After a drain or a reload, an address stays out of DNS until it has passed each check.
-            `rrdns status` names the check that it is waiting for.
+            `rrdns status` shows the check that it is waiting for, and the reply. If the node works
+            but was changed during a drain, run `rrdns node reset {{ $labels.node }}`.
           runbook: docs/troubleshooting.md#a-node-is-out-but-seems-healthy
 
       - alert: RrdnsNodeOverloaded
@@ -120,7 +117,7 @@ groups:
         for: 20s
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $labels.node }}/{{ $labels.role }} ({{ $labels.address }}) is overloaded"
+          summary: "{{ $labels.node }} ({{ $labels.address }}) is overloaded"
           description: >-
             The node replies 421 to some connections. It stays in DNS, because the other nodes are
             busy too. Raise the nodes' connection limits, or add a node.
@@ -154,10 +151,9 @@ groups:
         labels: {severity: page}
         annotations:
           summary: >-
-            {{ $labels.node }}/{{ $labels.role }} ({{ $labels.address }}) does not filter and still
-            receives mail
+            {{ $labels.node }} ({{ $labels.address }}) does not filter and still receives mail
           description: >-
-            The node accepted a test spam or test virus that it used to reject. It is in DNS because
+            The node accepted a test spam or test virus that it should reject. It is in DNS because
             of `unfiltered: alert`, an override, the cluster's vote or a host that is failing open.
             Repair its filter, or take it out with `rrdns node down {{ $labels.node }}`.
           runbook: docs/troubleshooting.md#a-check-has-a-warning
@@ -171,8 +167,8 @@ groups:
         labels: {severity: page}
         annotations:
           summary: >-
-            {{ $labels.node }}/{{ $labels.role }} ({{ $labels.address }}) rejects a harmless test
-            message, so real mail may bounce
+            {{ $labels.node }} ({{ $labels.address }}) rejects a harmless test message, so real mail
+            may bounce
           description: >-
             All nodes have begun to reject the control message, so none is removed from DNS. Send a
             real message now. If it arrives, the nodes reject only the check: look at the SPF and
@@ -186,10 +182,11 @@ groups:
           rrdns_check_failed{reason="agent_drain"} == 1
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $labels.node }}/{{ $labels.role }} ({{ $labels.address }}) is flapping"
+          summary: "{{ $labels.node }} ({{ $labels.address }}) is flapping"
           description: >-
             The node keeps failing soon after it recovers. Look for a crash loop, overload or packet
             loss. `rrdns status` shows whether flap damping holds it out of DNS, and until when.
+            After a repair, `rrdns node reset {{ $labels.node }}` ends the hold.
           runbook: docs/troubleshooting.md#a-node-is-down
 
       - alert: RrdnsSampleNeverRefused
@@ -198,8 +195,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: >-
-            {{ $labels.node }}/{{ $labels.role }} ({{ $labels.address }}) has never refused a test
-            spam or virus
+            {{ $labels.node }} ({{ $labels.address }}) has never refused a test spam or virus
           description: >-
             The transaction check cannot tell whether this node filters mail. Check whether its
             filter is broken, or lets mail from rrdns through unscanned. If the node scans mail only
@@ -218,8 +214,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: >-
-            {{ $labels.node }}/{{ $labels.role }} ({{ $labels.address }}): the {{ $labels.check }}
-            check has a warning
+            {{ $labels.node }} ({{ $labels.address }}): the {{ $labels.check }} check has a warning
           description: >-
             The warning does not remove the node from DNS. Until its cause is fixed, {{
             $labels.instance }} may not notice if the node fails. `rrdns status` shows the details.
@@ -231,8 +226,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: >-
-            {{ $labels.node }}/{{ $labels.role }} ({{ $labels.address }}) has been drained by its
-            agent for a day
+            {{ $labels.node }} ({{ $labels.address }}) has been drained by its agent for a day
           description: "If the maintenance is over, remove the agent's drain file on the node."
           runbook: docs/agent.md#drain-a-node
 
@@ -281,7 +275,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: >-
-            {{ $labels.node }}/{{ $labels.role }} has been forced {{ $labels.state }} for a day
+            {{ $labels.node }} ({{ $labels.address }}) has been forced {{ $labels.state }} for a day
           description: >-
             `rrdns status` shows the override and its reason; `rrdns node auto {{ $labels.node }}`
             clears it. An override that is set with --for 2h expires automatically.

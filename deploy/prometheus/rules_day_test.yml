@@ -17,7 +17,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: ticket, job: rrdns, instance: "ns1:9353", node: server1, role: primary, address: 192.0.2.11, port: "25", state: down}
             exp_annotations:
-              summary: "server1/primary has been forced down for a day"
+              summary: "server1 (192.0.2.11) has been forced down for a day"
               description: "`rrdns status` shows the override and its reason; `rrdns node auto server1` clears it. An override that is set with --for 2h expires automatically."
               runbook: docs/operations.md#drain-a-node
 
@@ -33,6 +33,6 @@ tests:
         exp_alerts:
           - exp_labels: {severity: ticket, job: rrdns, instance: "ns1:9353", node: server1, role: primary, address: 192.0.2.11, port: "25", check: agent, reason: agent_drain}
             exp_annotations:
-              summary: "server1/primary (192.0.2.11) has been drained by its agent for a day"
+              summary: "server1 (192.0.2.11) has been drained by its agent for a day"
               description: "If the maintenance is over, remove the agent's drain file on the node."
               runbook: docs/agent.md#drain-a-node

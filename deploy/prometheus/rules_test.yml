@@ -36,7 +36,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: ticket, job: rrdns, instance: "ns1:9353", node: server1, role: primary, address: 192.0.2.11, port: "25"}
             exp_annotations:
-              summary: "server1/primary (192.0.2.11) takes no mail"
+              summary: "server1 (192.0.2.11) takes no mail"
               description: "The fast health check from ns1:9353 fails, or its cluster voted the address down. The address is out of DNS unless its host is failing open. `rrdns probe server1` shows the SMTP dialogue."
               runbook: docs/troubleshooting.md#a-node-is-down
 
@@ -641,7 +641,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: ticket, job: rrdns, instance: "ns1:9353", node: server1, role: primary, address: 192.0.2.11, port: "25", check: transaction, reason: refuses_mail}
             exp_annotations:
-              summary: "server1/primary (192.0.2.11) refuses mail"
+              summary: "server1 (192.0.2.11) refuses mail"
               description: "The node sends its SMTP greeting, but the transaction check gets an error reply. Look for a dead filter or a full disk. `rrdns probe server1` shows the reply."
               runbook: docs/troubleshooting.md#a-node-is-down
       - {eval_time: 0m, alertname: RrdnsNodeStalls, exp_alerts: []}
@@ -650,7 +650,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: ticket, job: rrdns, instance: "ns1:9353", node: server2, role: primary, address: 192.0.2.21, port: "25", check: transaction, reason: stalls}
             exp_annotations:
-              summary: "server2/primary (192.0.2.21) stalls during a mail transaction"
+              summary: "server2 (192.0.2.21) stalls during a mail transaction"
               description: "The node sends its SMTP greeting, but the transaction check times out. Look for a filter or virus scanner that hangs. `rrdns probe server2` shows the step."
               runbook: docs/troubleshooting.md#a-node-is-down
       - {eval_time: 0m, alertname: RrdnsNodeNotFiltering, exp_alerts: []}
@@ -659,8 +659,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: ticket, job: rrdns, instance: "ns1:9353", node: server3, role: primary, address: 192.0.2.31, port: "25", check: transaction, reason: unfiltered}
             exp_annotations:
-              summary: "server3/primary (192.0.2.31) does not filter"
-              description: "The node accepted a test spam or test virus that it used to reject. It is out of DNS unless its host is failing open. Look for a dead filter that the mail server bypasses."
+              summary: "server3 (192.0.2.31) does not filter"
+              description: "The node accepted a test spam or test virus that it should reject. It is out of DNS unless its host is failing open. Look for a dead filter that the mail server bypasses. If you removed a scanner on purpose, run `rrdns node reset server3`."
               runbook: docs/troubleshooting.md#a-node-is-down
       - {eval_time: 0m, alertname: RrdnsNodeCheckFailed, exp_alerts: []}
       - eval_time: 3m
@@ -668,7 +668,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: ticket, job: rrdns, instance: "ns1:9353", node: server4, role: primary, address: 192.0.2.41, port: "25", check: agent, reason: agent_down}
             exp_annotations:
-              summary: "server4/primary (192.0.2.41) fails the agent check"
+              summary: "server4 (192.0.2.41) fails the agent check"
               description: "The address is out of DNS unless its host is failing open. `rrdns probe server4` shows the result of each check."
               runbook: docs/troubleshooting.md#a-node-is-down
       - {eval_time: 3m, alertname: RrdnsNodeDown, exp_alerts: []}
@@ -700,7 +700,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: ticket, job: rrdns, instance: "ns1:9353", node: server1, role: primary, address: 192.0.2.11, port: "25"}
             exp_annotations:
-              summary: "server1/primary (192.0.2.11) takes no mail"
+              summary: "server1 (192.0.2.11) takes no mail"
               description: "The fast health check from ns1:9353 fails, or its cluster voted the address down. The address is out of DNS unless its host is failing open. `rrdns probe server1` shows the SMTP dialogue."
               runbook: docs/troubleshooting.md#a-node-is-down
       - {eval_time: 3m, alertname: RrdnsNodeRefusesMail, exp_alerts: []}
@@ -720,8 +720,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: ticket, job: rrdns, instance: "ns1:9353", node: server1, role: primary, address: 192.0.2.11, port: "25"}
             exp_annotations:
-              summary: "server1/primary (192.0.2.11) is flapping"
-              description: "The node keeps failing soon after it recovers. Look for a crash loop, overload or packet loss. `rrdns status` shows whether flap damping holds it out of DNS, and until when."
+              summary: "server1 (192.0.2.11) is flapping"
+              description: "The node keeps failing soon after it recovers. Look for a crash loop, overload or packet loss. `rrdns status` shows whether flap damping holds it out of DNS, and until when. After a repair, `rrdns node reset server1` ends the hold."
               runbook: docs/troubleshooting.md#a-node-is-down
       - {eval_time: 3m, alertname: RrdnsNodeDown, exp_alerts: []}
 
@@ -777,7 +777,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: ticket, job: rrdns, instance: "ns1:9353", node: server1, role: primary, address: 192.0.2.11, port: "25"}
             exp_annotations:
-              summary: "server1/primary (192.0.2.11) is overloaded"
+              summary: "server1 (192.0.2.11) is overloaded"
               description: "The node replies 421 to some connections. It stays in DNS, because the other nodes are busy too. Raise the nodes' connection limits, or add a node."
               runbook: docs/troubleshooting.md#a-node-defers-mail-and-is-still-in-dns
       - {eval_time: 0m, alertname: RrdnsNodePending, exp_alerts: []}
@@ -786,8 +786,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: ticket, job: rrdns, instance: "ns1:9353", node: server2, role: primary, address: 192.0.2.21, port: "25"}
             exp_annotations:
-              summary: "server2/primary (192.0.2.21) has yet to pass its checks"
-              description: "After a drain or a reload, an address stays out of DNS until it has passed each check. `rrdns status` names the check that it is waiting for."
+              summary: "server2 (192.0.2.21) has yet to pass its checks"
+              description: "After a drain or a reload, an address stays out of DNS until it has passed each check. `rrdns status` shows the check that it is waiting for, and the reply. If the node works but was changed during a drain, run `rrdns node reset server2`."
               runbook: docs/troubleshooting.md#a-node-is-out-but-seems-healthy
       - {eval_time: 3m, alertname: RrdnsNodeDown, exp_alerts: []}
 
@@ -805,8 +805,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: page, job: rrdns, instance: "ns1:9353", node: server1, role: primary, address: 192.0.2.11, port: "25", check: transaction, reason: unfiltered}
             exp_annotations:
-              summary: "server1/primary (192.0.2.11) does not filter and still receives mail"
-              description: "The node accepted a test spam or test virus that it used to reject. It is in DNS because of `unfiltered: alert`, an override, the cluster's vote or a host that is failing open. Repair its filter, or take it out with `rrdns node down server1`."
+              summary: "server1 (192.0.2.11) does not filter and still receives mail"
+              description: "The node accepted a test spam or test virus that it should reject. It is in DNS because of `unfiltered: alert`, an override, the cluster's vote or a host that is failing open. Repair its filter, or take it out with `rrdns node down server1`."
               runbook: docs/troubleshooting.md#a-check-has-a-warning
 
   - name: warnings about the control message
@@ -823,7 +823,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: page, job: rrdns, instance: "ns1:9353", node: server1, role: primary, address: 192.0.2.11, port: "25", check: transaction, warning: control_rejected}
             exp_annotations:
-              summary: "server1/primary (192.0.2.11) rejects a harmless test message, so real mail may bounce"
+              summary: "server1 (192.0.2.11) rejects a harmless test message, so real mail may bounce"
               description: "All nodes have begun to reject the control message, so none is removed from DNS. Send a real message now. If it arrives, the nodes reject only the check: look at the SPF and DMARC records of its sender, and at block lists."
               runbook: docs/troubleshooting.md#a-check-has-a-warning
       - eval_time: 18m
@@ -831,7 +831,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: ticket, job: rrdns, instance: "ns1:9353", node: server2, role: primary, address: 192.0.2.21, port: "25", check: transaction, warning: control_never_accepted}
             exp_annotations:
-              summary: "server2/primary (192.0.2.21): the transaction check has a warning"
+              summary: "server2 (192.0.2.21): the transaction check has a warning"
               description: "The warning does not remove the node from DNS. Until its cause is fixed, ns1:9353 may not notice if the node fails. `rrdns status` shows the details."
               runbook: docs/troubleshooting.md#a-check-has-a-warning
 
@@ -856,8 +856,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: page, job: rrdns, instance: "ns1:9353", node: server1, role: primary, address: 192.0.2.11, port: "25", check: transaction, warning: unfiltered}
             exp_annotations:
-              summary: "server1/primary (192.0.2.11) does not filter and still receives mail"
-              description: "The node accepted a test spam or test virus that it used to reject. It is in DNS because of `unfiltered: alert`, an override, the cluster's vote or a host that is failing open. Repair its filter, or take it out with `rrdns node down server1`."
+              summary: "server1 (192.0.2.11) does not filter and still receives mail"
+              description: "The node accepted a test spam or test virus that it should reject. It is in DNS because of `unfiltered: alert`, an override, the cluster's vote or a host that is failing open. Repair its filter, or take it out with `rrdns node down server1`."
               runbook: docs/troubleshooting.md#a-check-has-a-warning
       - {eval_time: 8m, alertname: RrdnsUnfilteredMail, exp_alerts: []}
       - {eval_time: 14m, alertname: RrdnsSampleNeverRefused, exp_alerts: []}
@@ -866,7 +866,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: ticket, job: rrdns, instance: "ns1:9353", node: server2, role: primary, address: 192.0.2.21, port: "25", check: transaction, warning: never_refused}
             exp_annotations:
-              summary: "server2/primary (192.0.2.21) has never refused a test spam or virus"
+              summary: "server2 (192.0.2.21) has never refused a test spam or virus"
               description: "The transaction check cannot tell whether this node filters mail. Check whether its filter is broken, or lets mail from rrdns through unscanned. If the node scans mail only after accepting it, remove its `samples` setting and monitor the filter with the rrdns agent."
               runbook: docs/troubleshooting.md#a-check-has-a-warning
       - {eval_time: 14m, alertname: RrdnsCheckWarning, exp_alerts: []}
@@ -875,6 +875,6 @@ tests:
         exp_alerts:
           - exp_labels: {severity: ticket, job: rrdns, instance: "ns1:9353", node: server3, role: primary, address: 192.0.2.31, port: "25", check: agent, warning: agent_unreachable}
             exp_annotations:
-              summary: "server3/primary (192.0.2.31): the agent check has a warning"
+              summary: "server3 (192.0.2.31): the agent check has a warning"
               description: "The warning does not remove the node from DNS. Until its cause is fixed, ns1:9353 may not notice if the node fails. `rrdns status` shows the details."
               runbook: docs/troubleshooting.md#a-check-has-a-warning

@@ -30,6 +30,8 @@ from rrdns.model.errors import (
     UnreadableError,
 )
 from rrdns.model.settings import DEFAULT_CONTROL
+from rrdns.web.documents import Status
+from rrdns.web.received_status import read_status
 
 STATUS_TIMEOUT_SECONDS = 10.0
 # A reload request needs a long timeout: the server reads all domain files before it replies.
@@ -39,7 +41,6 @@ CHANGE_TIMEOUT_SECONDS = 30.0
 _DOMAINS_PER_PAGE = 100_000
 # Finds the value of `control` in a configuration file that does not parse as YAML.
 _CONTROL = re.compile(r"""^[^#\n]*\bcontrol:\s*["']?([^"'#,}\s]+)""", re.MULTILINE)
-_NO_SERVER = "no server runs at"
 # The error replies by which a server says that it does not know the requested path or method.
 _UNKNOWN = [
     (status, {"error": status.phrase})
@@ -149,8 +150,15 @@ def _text(settings: Tree, key: str) -> str | None:
     return value.text if isinstance(value, Scalar) and value.kind != "null" else None
 
 
-def fetch_status(server: Server, timeout_seconds: float = STATUS_TIMEOUT_SECONDS) -> dict[str, Any]:
-    """Return the document of `/api/v1/status`; raises ControlError."""
+def fetch_status(server: Server, timeout_seconds: float = STATUS_TIMEOUT_SECONDS) -> Status:
+    """Return the server's status in the form of this release; raises ControlError."""
+    return read_status(fetch_status_json(server, timeout_seconds))
+
+
+def fetch_status_json(
+    server: Server, timeout_seconds: float = STATUS_TIMEOUT_SECONDS
+) -> dict[str, Any]:
+    """Return the document of `/api/v1/status` as the server sent it; raises ControlError."""
     return _body_or_raise(server, _request(server, "GET", "/api/v1/status", timeout_seconds))
 
 
@@ -254,7 +262,7 @@ def _request(
         text = None if body is None else json.dumps(body)
         connection.request(method, path, text, {"Content-Type": "application/json"})
         while is_long and not select([connection.sock], (), (), timeout_seconds)[0]:
-            fetch_status(server)
+            fetch_status_json(server)
         response = connection.getresponse()
         reply = Reply(response.status, load_escaped(response.read()))
         # An empty name makes a URL that matches no route. Report that as such, or it would be
@@ -269,26 +277,28 @@ def _request(
     except (HTTPException, ConnectionResetError, BrokenPipeError, ValueError) as error:
         raise ControlError(f"the server at {server.socket} aborted its reply: {error}") from None
     except OSError as error:
-        why = why_unreachable(server, error)
-        raise (NotRunningError if why.startswith(_NO_SERVER) else ControlError)(why) from None
+        raise unreachable(server, error) from None
     finally:
         connection.close()
 
 
-def why_unreachable(server: Server, error: OSError) -> str:
-    """Return a one-line message that says why the connection failed, and what to do."""
+def unreachable(server: Server, error: OSError) -> ControlError:
+    """Return an error whose one line says why the connection failed, and what to do."""
     if error.errno == errno.ENOENT and server.socket in control_sockets():
-        return f"the server is running, but {server.socket} was deleted: restart the server"
+        text = f"the server is running, but {server.socket} was deleted: restart the server"
+        return ControlError(text)
     if error.errno in _NO_SERVER_ERRNOS:
         start = f"rrdns serve -c {shlex.quote(str(server.config_path))}"
         if runs_the_server():
             start = "systemctl start rrdns (journalctl -u rrdns shows why it stopped)"
-        return f"{_NO_SERVER} {server.socket}; start it with: {start}"
+        return NotRunningError(f"no server runs at {server.socket}; start it with: {start}")
     if error.errno in (errno.EACCES, errno.EPERM):
         group = _group_of(server.socket) or server.group
         whom = f"its group, {group}" if group else "its group"
-        return f"no permission to use {server.socket}: run this as a member of {whom}, or use sudo"
-    return f"cannot reach the server at {server.socket}: {error.strerror or error}"
+        return ControlError(
+            f"no permission to use {server.socket}: run this as a member of {whom}, or use sudo"
+        )
+    return ControlError(f"cannot reach the server at {server.socket}: {error.strerror or error}")
 
 
 def _group_of(socket: str) -> str | None:
@@ -298,7 +308,7 @@ def _group_of(socket: str) -> str | None:
         return None
 
 
-def status_if_running(path: str) -> Mapping[str, Any] | None:
+def status_if_running(path: str) -> Status | None:
     """Return the status of the local server, for commands that also work without one."""
     try:
         return fetch_status(find_server(path, warn=False))

@@ -2,10 +2,11 @@
 
 import time
 from collections.abc import Callable
-from typing import Any
 
+from rrdns.model.conditions import Condition
 from rrdns.model.errors import NotRunningError, RrdnsError
 from rrdns.web.concerns import Level
+from rrdns.web.documents import Status
 from rrdns.web.headline import headline, others
 from rrdns.web.node_concerns import filters
 
@@ -14,7 +15,7 @@ UNKNOWN = 3
 _MAX_CHARACTERS = 900
 
 
-def check(fetch: Callable[[], dict[str, Any]]) -> tuple[int, str]:
+def check(fetch: Callable[[], Status]) -> tuple[int, str]:
     """Fetch the server's status, and return the plugin's exit code and output line."""
     try:
         document = fetch()
@@ -32,12 +33,12 @@ def unknown(why: str) -> tuple[int, str]:
     return UNKNOWN, _line("UNKNOWN", why)
 
 
-def _evaluate(document: dict[str, Any], now: float) -> tuple[int, str]:
+def _evaluate(document: Status, now: float) -> tuple[int, str]:
     summary = headline(document, now)
     concerns = sorted((*summary.concerns, *others(document)), key=lambda each: -each.level)
     text = "; ".join([summary.flow, *(each.text for each in concerns)])
     nodes = filters(document["nodes"])
-    working = sum(not (each.is_down or each.is_pending) for each in nodes)
+    working = sum(not (each.is_down or each.is_all(Condition.PENDING)) for each in nodes)
     in_rotation = sum(node["in_rotation"] for node in document["nodes"])
     # Nagios performance data is LABEL=VALUE;WARN;CRIT;MIN;MAX. A threshold of "3:" alerts below 3.
     performance_data = (

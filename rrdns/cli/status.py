@@ -75,7 +75,7 @@ def status(path: str, as_json: bool, watch: bool, check: bool) -> None:
 
 def _show_json(server: client.Server, watch: bool) -> None:
     while True:
-        status = as_sent(client.fetch_status(server))
+        status = as_sent(client.fetch_status_json(server))
         click.echo(json.dumps(status, indent=None if watch else 2))
         if not watch:
             break

@@ -3,7 +3,6 @@
 import shlex
 import sys
 from collections.abc import Iterable, Mapping, Sequence
-from typing import Any
 
 import click
 from rich.console import Console, ConsoleOptions, Group, RenderableType, RenderResult
@@ -13,21 +12,20 @@ from rich.text import Text
 from rrdns.cli.columns import others_table, plain_table
 from rrdns.cli.terminal import for_colours
 from rrdns.model.endpoints import Endpoint
-from rrdns.web.concerns import ADVICE, Level
-from rrdns.web.headline import headline
-from rrdns.web.node_concerns import is_well, state_text
-from rrdns.web.words import (
-    age_text,
-    checks_text,
-    last_notify,
-    last_transfer,
-    left_text,
-    result_text,
-    standing,
-    votes_text,
+from rrdns.web.causes import cause, deciding_result
+from rrdns.web.concerns import Level
+from rrdns.web.documents import ClusterEntry, HostEntry, NodeEntry, Status
+from rrdns.web.headline import failing_hooks, headline
+from rrdns.web.node_labels import (
+    Tone,
+    finding,
+    is_well,
+    passed_text,
+    state_text,
+    state_tone,
+    warning_texts,
 )
-
-Document = dict[str, Any]
+from rrdns.web.words import age_text, last_notify, last_transfer, left_text, standing, votes_text
 
 # The console width when output goes to a pipe. It is wider than any row, so nothing is cut off.
 PIPE_COLUMNS = 400
@@ -36,7 +34,13 @@ SPARE_COLUMNS = ("FIRST", "SINCE", "LAST RESULT")
 # The minimum width of a table's last column, in characters.
 LAST_CHARACTERS = 12
 _LEVELS = {Level.OK: "green", Level.WARNING: "yellow", Level.CRITICAL: "red"}
-COLOURS = {"up": "green", "down": "red", "drained": "magenta", "forced up": "magenta"}
+COLOURS = {
+    Tone.GOOD: "green",
+    Tone.PLAIN: "cyan",
+    Tone.DOUBTFUL: "yellow",
+    Tone.BAD: "red",
+    Tone.FORCED: "magenta",
+}
 
 
 def console() -> Console:
@@ -59,7 +63,7 @@ def show(screen: Console, tables: RenderableType) -> None:
         click.echo(line.rstrip())
 
 
-def render(document: Document, now: float, height: int | None = None) -> RenderableType:
+def render(document: Status, now: float, height: int | None = None) -> RenderableType:
     """Return the tables of a status document; ages are relative to the Unix time `now`.
 
     With `height`, the output fits into that number of lines: unhealthy addresses and hosts come
@@ -78,8 +82,8 @@ def render(document: Document, now: float, height: int | None = None) -> Rendera
     max_nodes = max_hosts = None
     if height is not None:
         # 8 lines go to table headers, blank lines, and the two "and N more" lines.
-        free_lines = height - 8 - len(head) - len(document.get("overrides", ()))
-        if secondaries := document.get("secondaries"):
+        free_lines = height - 8 - len(head) - len(document["overrides"])
+        if secondaries := document["secondaries"]:
             free_lines -= 2 + len(secondaries)
         max_hosts = max(2, min(len(document["hosts"]), free_lines // 3))
         max_nodes = max(2, free_lines - max_hosts)
@@ -95,28 +99,29 @@ def render(document: Document, now: float, height: int | None = None) -> Rendera
     )
 
 
-def _summary(document: Document, now: float) -> Iterable[Text]:
+def _summary(document: Status, now: float) -> Iterable[Text]:
     """Yield the summary line (whether mail is flowing), then a line for each concern."""
     first = headline(document, now)
-    colour = _LEVELS[first.level]
-    yield Text(f"{first.flow} ({ADVICE[first.level]})", f"bold {colour}")
+    is_plain = first.level is Level.OK and not first.is_proved
+    colour = COLOURS[Tone.PLAIN] if is_plain else _LEVELS[first.level]
+    yield Text(f"{first.flow} ({first.advice})", f"bold {colour}")
     for each in first.concerns:
         yield Text(f"  {each.text}", _LEVELS[each.level])
 
 
-def _headlines(document: Document, now: float) -> Iterable[Text]:
+def _headlines(document: Status, now: float) -> Iterable[Text]:
     config = document["config"]
     ready = Text("ready", "green") if document["ready"] else Text("not ready", "red")
     count = document["domains"]
-    name = document.get("name")
+    name = document["name"]
     yield Text.assemble(
         f"{name}: " if name else "",
         ready,
-        f", rrdns {document['version']}" if "version" in document else "",
+        f", rrdns {document['version']}" if document["version"] else "",
         f", generation {document['generation']}, {count} domain{'' if count == 1 else 's'},"
         f" configuration loaded {_age(config['loaded'], now)} ago",
     )
-    if digest := document.get("answers", {}).get("digest"):
+    if digest := document["answers"]["digest"]:
         yield Text(f"answers: digest {digest} (equal on servers that are in sync)")
     if config["last_error"]:
         in_part = config.get("in_part", False)
@@ -130,14 +135,13 @@ def _headlines(document: Document, now: float) -> Iterable[Text]:
             yield Text(f"cluster: {error_text}", "red")
 
 
-def _hooks(document: Document) -> Iterable[Text]:
+def _hooks(document: Status) -> Iterable[Text]:
     """Yield a line for each notification channel that is failing."""
-    for hook in document.get("alerts", {}).get("hooks", ()):
-        if hook["trouble"]:
-            yield Text(f"notification by {hook['hook']} failed: {hook['trouble']}", "red")
+    for hook in failing_hooks(document):
+        yield Text(f"notification by {hook['hook']} failed: {hook['trouble']}", "red")
 
 
-def _sources(document: Document) -> Iterable[Text]:
+def _sources(document: Status) -> Iterable[Text]:
     """Yield a line for each problem of a domain source; its last good list stays active."""
     for source in document.get("sources", ()):
         name = source["source"]
@@ -176,8 +180,8 @@ class _AdaptiveTable:
         return table
 
 
-def _overrides(document: Document, now: float) -> Iterable[RenderableType]:
-    if not document.get("overrides"):
+def _overrides(document: Status, now: float) -> Iterable[RenderableType]:
+    if not document["overrides"]:
         return
     table = plain_table("OVERRIDE", "STATE", "SINCE", "ENDS", "REASON")
     for override in document["overrides"]:
@@ -197,7 +201,7 @@ def _overrides(document: Document, now: float) -> Iterable[RenderableType]:
     yield Text()
 
 
-def _nodes(document: Document, now: float, limit: int | None) -> Iterable[RenderableType]:
+def _nodes(document: Status, now: float, limit: int | None) -> Iterable[RenderableType]:
     nodes, leads = document["nodes"], _leads(document)
     if limit is not None and len(nodes) > limit:
         nodes = sorted(nodes, key=is_well)[:limit]
@@ -209,15 +213,15 @@ def _nodes(document: Document, now: float, limit: int | None) -> Iterable[Render
 
 
 def _node(
-    node: Document, cluster: Document | None, leads: Mapping[str, tuple[int, int]], now: float
+    node: NodeEntry, cluster: ClusterEntry | None, leads: Mapping[str, tuple[int, int]], now: float
 ) -> dict[str, RenderableType]:
     members = len(cluster["members"]) if cluster else 0
     return {
         "NODE": node["node"],
         "ROLE": node["role"],
         "ADDRESS": str(Endpoint(node["address"], node["port"])),
-        "STATE": _state(node),
-        **({"VOTES": Text(votes_text(node["votes"], members))} if cluster else {}),
+        "STATE": Text(state_text(node), COLOURS[state_tone(node)]),
+        **({"VOTES": Text(votes_text(node.get("votes", {}), members))} if cluster else {}),
         "ANSWER": "in" if node["in_rotation"] else Text("out", "red"),
         "SINCE": _age(node["since"], now),
         "FIRST": _share(leads.get(node["address"], (0, 0))),
@@ -225,28 +229,23 @@ def _node(
     }
 
 
-def _count_unhealthy(nodes: Iterable[Document]) -> int:
+def _count_unhealthy(nodes: Iterable[NodeEntry]) -> int:
     return sum(not is_well(node) for node in nodes)
 
 
-def _state(node: Document) -> Text:
-    word = state_text(node)
-    return Text(word, COLOURS.get(word, "yellow"))
-
-
-def _last(node: Document, now: float) -> str:
-    last, checks = node["last"], checks_text(node)
-    if last is None:
-        return checks or "not checked yet"
-    milliseconds = sum(last["seconds"].values()) * 1000
-    text = f"{result_text(last)} ({milliseconds:.0f} ms, {_age(last['at'], now)} ago)"
+def _last(node: NodeEntry, now: float) -> str:
+    last, why = deciding_result(node), finding(node)
+    if last is not None:
+        milliseconds = sum(last["seconds"].values()) * 1000
+        why = why.followed_by(f" ({milliseconds:.0f} ms, {_age(last['at'], now)} ago)")
+    text = why.with_advice(node["node"])
     # Put the problem first, because a narrow terminal cuts off the end.
-    has_remark = node.get("warnings") or node.get("pending")
-    parts = (checks, text) if has_remark and not node["failed"] else (text, checks)
-    return "; ".join(filter(None, parts))
+    warnings = warning_texts(node)
+    parts = [text, *warnings] if cause(node).text else [*warnings, text]
+    return "; ".join(filter(None, (*parts, passed_text(node))))
 
 
-def _hosts(document: Document, limit: int | None) -> Iterable[RenderableType]:
+def _hosts(document: Status, limit: int | None) -> Iterable[RenderableType]:
     table = plain_table("HOST", "FAMILY", "STATE", "ADDRESSES (LISTED FIRST)")
     hosts = document["hosts"]
     if limit is not None and len(hosts) > limit:
@@ -270,8 +269,8 @@ def _hosts(document: Document, limit: int | None) -> Iterable[RenderableType]:
         yield Text(f"and {more} more hosts")
 
 
-def _secondaries(document: Document, now: float) -> Iterable[RenderableType]:
-    if not document.get("secondaries"):
+def _secondaries(document: Status, now: float) -> Iterable[RenderableType]:
+    if not document["secondaries"]:
         return
     table = plain_table("SECONDARY", "STATE", "LAST TRANSFER", "LAST NOTIFY")
     for entry in document["secondaries"]:
@@ -285,19 +284,19 @@ def _secondaries(document: Document, now: float) -> Iterable[RenderableType]:
     yield table
 
 
-def _peers(document: Document) -> Iterable[RenderableType]:
-    if servers := document.get("other_servers"):
+def _peers(document: Status) -> Iterable[RenderableType]:
+    if servers := document["other_servers"]:
         yield Text()
         yield others_table(servers)
 
 
-def _host_state(host: Document) -> Text:
-    states = {"degraded": "degraded", "failopen": "failing open"}
-    words = [word for key, word in states.items() if host[key]]
+def _host_state(host: HostEntry) -> Text:
+    states = {"degraded": host["degraded"], "failing open": host["failopen"]}
+    words = [word for word, applies in states.items() if applies]
     return Text(", ".join(words), "red") if words else Text("ok", "green")
 
 
-def _leads(document: Document) -> dict[str, tuple[int, int]]:
+def _leads(document: Status) -> dict[str, tuple[int, int]]:
     """Map each address to (answers that listed it first, all answers for its hosts)."""
     counts: dict[str, tuple[int, int]] = {}
     for host in document["hosts"]:
@@ -309,9 +308,9 @@ def _leads(document: Document) -> dict[str, tuple[int, int]]:
     return counts
 
 
-def _leads_of(host: Document) -> Mapping[str, int]:
+def _leads_of(host: HostEntry) -> Mapping[str, int]:
     """Return how often each address was listed first: recently, or else since startup."""
-    recent: Mapping[str, int] = host.get("recent_leads", {})
+    recent = host["recent_leads"]
     return recent if any(recent.values()) else host["leads"]
 
 

@@ -79,3 +79,28 @@ def condition(
 def condition_of(choice: Choice) -> Condition:
     """Return the condition of an address for one host."""
     return condition(choice.assessment, choice.override, (choice,))
+
+
+class Filtering(StrEnum):
+    """What the checks show about an address's filter; the value is its name in the status JSON.
+
+    - TESTED: it accepts the control message, and rejects every sample.
+    - WATCHED: it gets no samples, and its agent reports no fault. That proves no filtering.
+    - UNTESTED: it has neither samples nor an agent.
+    - UNPROVED: it has samples or an agent, but their check has not passed.
+    - FAILED: it accepts a sample that it should reject.
+    """
+
+    TESTED = "tested"
+    WATCHED = "watched"
+    UNTESTED = "untested"
+    UNPROVED = "unproved"
+    FAILED = "failed"
+
+
+def works(assessment: Assessment, current: Condition) -> bool | None:
+    """Return whether an address would take mail, drained or not; None if that is unknown."""
+    if assessment.verdict is Verdict.UNKNOWN:
+        return None
+    is_only_drained = assessment.is_draining and not assessment.failures
+    return assessment.verdict is Verdict.UP or current is Condition.OVERLOADED or is_only_drained

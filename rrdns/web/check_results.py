@@ -1,19 +1,31 @@
 """A target's health check results as JSON and metrics: failures, passes and warnings."""
 
 from collections.abc import Iterator
-from typing import Any
 
 from rrdns.health.state import TargetState
-from rrdns.model.targets import CheckKind, ProbeResult, Target, TlsSession, Verdict
+from rrdns.model.assessment import Failure
+from rrdns.model.conditions import Condition, Filtering
+from rrdns.model.targets import (
+    Caution,
+    Check,
+    CheckKind,
+    CheckWarning,
+    ProbeResult,
+    ProbeSettings,
+    Target,
+    TlsSession,
+    Verdict,
+)
+from rrdns.web.causes import Cause, result_cause
+from rrdns.web.documents import CheckEntries, CheckEntry, ResultEntry, TlsEntry, WarningEntry
 from rrdns.web.metric_family import TARGET, Family, Rows, Scrape
-from rrdns.web.view import TargetUse, View, exceptions
-from rrdns.web.words import result_text, warning_text
+from rrdns.web.view import TargetUse, View
 
 
-def check_entries(view: View, target: Target) -> dict[str, Any]:
+def check_entries(view: View, target: Target) -> CheckEntries:
     """Return the keys of a node's status entry that describe its checks."""
     state = view.state(target)
-    checks = {
+    checks: dict[str, CheckEntry] = {
         str(kind): {
             "state": str(each.verdict),
             "last": _result(view, kind, each.last, each.last_at),
@@ -23,50 +35,82 @@ def check_entries(view: View, target: Target) -> dict[str, Any]:
         for kind, each in state.checks.items()
     }
     # The result that explains the state: the failure of the first failed check.
-    kind = next(iter(state.failed), CheckKind.FAST)
-    last = checks.get(kind, {}).get("last" if kind is CheckKind.FAST else "failure")
+    kind, last = next(iter(state.failed), CheckKind.FAST), None
+    if kind in checks:
+        last = checks[kind]["last"] if kind is CheckKind.FAST else checks[kind]["failure"]
     return {
         "last": last,
         "checks": checks,
         "failed": list(map(str, state.failed)),
         "pending": list(map(str, state.awaited)) if state.assessment.is_pending else [],
+        "owed": [str(kind) for kind in state.checks if kind in state.owed],
         "tested": state.tested,
+        "has_recipient": _has_recipient(target.settings),
+        "filtering": _filtering(state, target.settings),
         "refused_samples": sorted(map(str, state.memory.refused)),
         "accepted_before": state.memory.accepted_before,
-        "warnings": [
-            {"check": str(kind), "warning": str(caution), "text": text}
-            for kind, (caution, text) in state.warnings
-        ],
+        "warnings": [_warning(kind, warning) for kind, warning in state.warnings],
     }
+
+
+def _has_recipient(settings: ProbeSettings) -> bool:
+    """Return whether a check sends RCPT TO with a configured recipient, not `postmaster`."""
+    if settings.transaction is not None and settings.transaction.recipient:
+        return True
+    return settings.check is Check.RCPT and bool(settings.recipient)
+
+
+def _filtering(state: TargetState, settings: ProbeSettings) -> Filtering:
+    has_warning = any(warning.caution is Caution.UNFILTERED for _, warning in state.warnings)
+    has_failed = Failure.UNFILTERED in state.assessment.failures
+    if (has_warning or has_failed) and CheckKind.FAST not in state.failed:
+        return Filtering.FAILED
+    if settings.transaction is not None and (samples := settings.transaction.samples):
+        return Filtering.TESTED if set(samples) <= set(state.tested) else Filtering.UNPROVED
+    if settings.agent is not None:
+        return Filtering.WATCHED if CheckKind.AGENT in state.tested else Filtering.UNPROVED
+    return Filtering.UNTESTED
+
+
+def cause_of(kind: CheckKind, result: ProbeResult) -> Cause:
+    """Return a check's result as a cause; its warning, if it has one."""
+    warning = None if result.warning is None else _warning(kind, result.warning)
+    return result_cause(result_entry(kind, result), warning)
 
 
 def result_sentence(kind: CheckKind, result: ProbeResult) -> str:
     """Return a check's result as a sentence; its warning, if it has one."""
-    last = {"check": kind, "result": result.reason, "phase": result.phase}
-    entry = {**last, "code": result.code, "text": result.text}
-    if result.warning is None:
-        return result_text(entry)
-    return warning_text({"warning": result.warning.caution, "text": result.warning.text}, entry)
+    return cause_of(kind, result).text
 
 
-def _result(
-    view: View, kind: CheckKind, result: ProbeResult | None, at: float | None
-) -> dict[str, Any] | None:
-    if result is None or at is None:
-        return None
+def result_entry(kind: str, result: ProbeResult, at: float = 0.0) -> ResultEntry:
+    """Return the JSON of a check's result; `at` is its time in unix seconds."""
     return {
         "check": str(kind),
         "result": str(result.reason),
         "phase": result.phase,
         "code": result.code,
         "text": result.text,
-        "at": view.unix(at),
+        "at": at,
         "seconds": dict(result.seconds),
         "tls": _tls(result.tls),
+        "cannot_tell": result.cannot_tell,
+        "by_memory": result.by_memory,
+        "dead_milter": result.is_dead_milter,
     }
 
 
-def _tls(session: TlsSession | None) -> dict[str, Any] | None:
+def _result(
+    view: View, kind: CheckKind, result: ProbeResult | None, at: float | None
+) -> ResultEntry | None:
+    return None if result is None or at is None else result_entry(kind, result, view.unix(at))
+
+
+def _warning(kind: CheckKind, warning: CheckWarning) -> WarningEntry:
+    return {"check": str(kind), "warning": str(warning.caution), "text": warning.text}
+
+
+def _tls(session: TlsSession | None) -> TlsEntry | None:
     if session is None:
         return None
     return {
@@ -105,8 +149,8 @@ def _check_warning(scrape: Scrape) -> Rows:
 
 
 def _node_full(scrape: Scrape) -> Rows:
-    full = exceptions(scrape.view).full
-    return ((use.labels, 1) for use in scrape.uses if use in full)
+    conditions = scrape.conditions.items()
+    return ((use.labels, 1) for use, one in conditions if one is Condition.OVERLOADED)
 
 
 CHECK_FAMILIES = (

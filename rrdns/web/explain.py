@@ -1,27 +1,22 @@
 """Explains the current answer to a DNS query, as JSON."""
 
+from collections.abc import Iterator
 from dataclasses import replace
-from typing import Any
+from typing import Any, Final
 
 from rrdns.config.hostnames import absolute
 from rrdns.dns.explain import AddressReason, explain
+from rrdns.model.conditions import Condition
 from rrdns.model.rrtypes import type_number
-from rrdns.model.settings import Config
-from rrdns.model.targets import Check
-from rrdns.web.node_concerns import agent_drain
+from rrdns.model.targets import Check, CheckKind
+from rrdns.web.causes import Cause, Past, agent_drain, cause, deciding_result
+from rrdns.web.documents import NodeEntry
+from rrdns.web.node_labels import finding, warning_texts
 from rrdns.web.status import node_entry
-from rrdns.web.view import TargetUse, View, exceptions, held_until
-from rrdns.web.words import (
-    age_text,
-    hold_text,
-    left_text,
-    pending_text,
-    result_text,
-    tested_text,
-    warnings_of,
-)
+from rrdns.web.view import TargetUse, View, conditions
+from rrdns.web.words import age_text, hold_end_text, left_text, result_text, tested_text
 
-_NODE_KEYS = (
+_NODE_KEYS: Final = (
     "state",
     "since",
     "probed",
@@ -31,6 +26,7 @@ _NODE_KEYS = (
     "failed",
     "tested",
     "warnings",
+    "held_out",
 )
 _VERDICTS = {"up": "passing its checks", "down": "failing its checks", "unknown": "not checked"}
 
@@ -47,21 +43,20 @@ def explanation(view: View, name: str | None, rrtype: str | None) -> dict[str, A
     explained = explain(view.snapshot, absolute(name), type_number(rrtype))
     if explained.host is None:
         return {**explained.as_dict(), "text": explained.lines()}
-    uses = _uses(view.config, {_place(one) for one in explained.host.addresses})
+    uses = {
+        (use.node, use.role, use.target.address): (use, condition)
+        for use, condition in conditions(view).items()
+    }
     document = explained.as_dict()
-    entries, held_out = [], exceptions(view).held_out
+    entries = []
     for reason, shown in zip(explained.host.addresses, document["host"]["addresses"], strict=True):
-        use = uses[_place(reason)]
-        entry = node_entry(view, use)
+        use, condition = uses[_place(reason)]
+        entry = node_entry(view, use, condition, is_answered=reason.answered)
+        if reason.answered:
+            # Another host may hold the address out.
+            entry["held_out"] = None
         shown |= {key: entry[key] for key in _NODE_KEYS}
-        why = _live(use, entry, view.unix_now)
-        if not why.startswith(f"{reason.why}:"):
-            why = f"{reason.why}; {why}"
-        shown["held_out"] = None
-        if use in held_out and not reason.answered:
-            shown["held_out"] = {"until": held_until(view, use.target)}
-            why += f"; {hold_text(shown['held_out'], view.unix_now)}"
-        entries.append(replace(reason, why=why))
+        entries.append(replace(reason, why="; ".join(_why(use, entry, reason, view.unix_now))))
     explained = replace(explained, host=replace(explained.host, addresses=tuple(entries)))
     return {**document, "text": explained.lines()}
 
@@ -70,32 +65,29 @@ def _place(reason: AddressReason) -> tuple[str, str, str]:
     return reason.node, reason.role, reason.address
 
 
-def _uses(
-    config: Config, wanted: set[tuple[str, str, str]]
-) -> dict[tuple[str, str, str], TargetUse]:
-    uses_by_labels: dict[tuple[str, str, str], TargetUse] = {}
-    for host in config.hosts():
-        for member in host.members:
-            place = (member.node, member.role, member.target.address)
-            if place in wanted:
-                uses_by_labels[place] = TargetUse(member.node, member.role, member.target)
-    return uses_by_labels
-
-
-def _live(use: TargetUse, node: dict[str, Any], unix_now: float) -> str:
-    words = []
+def _why(use: TargetUse, node: NodeEntry, reason: AddressReason, now: float) -> Iterator[str]:
+    """Yield the decision of selection, and what the operator and the checks have added to it."""
+    drain = agent_drain(node)
+    is_left_out = node["condition"] is Condition.AGENT_DRAINED and not reason.answered
+    if not (is_left_out and node["failed"] == [CheckKind.AGENT]):
+        # Otherwise the agent's report below says the same, with its reason.
+        yield reason.why
     if override := node["override"]:
-        words.append(f"set {age_text(unix_now - override['since'])} ago")
-        if override["until"] is not None:
-            words[-1] += f", for another {left_text(override['until'] - unix_now)}"
-    state, age = node["probed"]["state"], age_text(unix_now - node["probed"]["since"])
+        until = override["until"]
+        left = "" if until is None else f", for another {left_text(until - now)}"
+        yield f"set {age_text(now - override['since'])} ago{left}"
     if use.target.settings.check is Check.NONE and not node["checks"]:
-        words.append("never checked")
-    elif not agent_drain(node):
-        words.append(pending_text(node) or f"{_VERDICTS[state]} for {age}")
-    if last := node["last"]:
-        words.append(f"{result_text(last)} ({age_text(unix_now - last['at'])} ago)")
+        yield "never checked"
+    elif drain is None and node["condition"] is not Condition.PENDING:
+        yield f"{_VERDICTS[node['probed']['state']]} for {age_text(now - node['probed']['since'])}"
+    if last := deciding_result(node):
+        # Selection has named a flap hold already.
+        why = Cause(result_text(last)) if node["condition"] is Condition.HELD_OUT else finding(node)
+        yield why.followed_by(f" ({age_text(now - last['at'])} ago)").with_advice(node["node"])
+    elif text := cause(node).text:
+        yield text
     if node["tested"]:
-        words.append(tested_text(node["tested"]))
-    words += (f"warning: {text}" for text in warnings_of(node).values())
-    return "; ".join(words)
+        yield tested_text(node["tested"])
+    yield from warning_texts(node)
+    if hold := node["held_out"]:
+        yield Cause(f"held out {hold_end_text(hold, now)}", Past.DOUBT).with_advice(node["node"])

@@ -3,44 +3,44 @@
 It is built from the API's JSON, so that the status page, `rrdns status` and alerts agree.
 """
 
-from collections.abc import Iterator, Mapping, Sequence
-from typing import Any, NamedTuple
+from collections.abc import Iterator, Sequence
+from typing import NamedTuple
 
 from rrdns.model.abridged import abridged
+from rrdns.model.conditions import Filtering
 from rrdns.model.targets import Family
 from rrdns.web import node_concerns as filters
-from rrdns.web.concerns import Concern, Level
-from rrdns.web.flow import flow_text, is_alarming
+from rrdns.web.concerns import ADVICE, Concern, Level
+from rrdns.web.documents import HookEntry, HostEntry, NodeEntry, Status
+from rrdns.web.flow import Flow, flow
 from rrdns.web.node_concerns import SHOWN
 from rrdns.web.words import standing
-
-Document = Mapping[str, Any]
 
 
 class Headline(NamedTuple):
     """Whether mail flows, and the problems to report, worst first.
 
-    `beside` is the highest severity of what is not in `concerns`: an alarming `flow`, and the
-    problems that the function `others` yields.
+    - `level` also covers an alarming `flow`, and the problems that the function `others` yields.
+    - `advice` says in a few words how urgently the operator must act.
+    - `is_alarming`: `flow` says that mail may be lost, late or unfiltered.
+    - `is_proved`: every address in DNS has a tested filter, and no first check is still to come.
     """
 
     flow: str
     concerns: tuple[Concern, ...]
-    beside: Level = Level.OK
-
-    @property
-    def level(self) -> Level:
-        """The highest severity in the headline."""
-        return max((self.beside, *(each.level for each in self.concerns)))
+    level: Level
+    advice: str
+    is_alarming: bool
+    is_proved: bool
 
 
-def headline(document: Document, now: float) -> Headline:
+def headline(document: Status, now: float) -> Headline:
     """Return the summary of a status; ages are relative to `now` (unix seconds)."""
     nodes = document["nodes"]
     machines = filters.filters(nodes)
     down = [each for each in machines if each.is_down]
     concerns = [Concern(Level.CRITICAL, text) for text in _of_server(document)]
-    is_blind = document.get("blind", filters.is_blind(nodes)) and "cluster" not in document
+    is_blind = document["blind"] and "cluster" not in document
     if refusal := filters.refused_greeting(nodes):
         concerns.append(Concern(Level.CRITICAL, refusal))
     else:
@@ -60,34 +60,49 @@ def headline(document: Document, now: float) -> Headline:
     concerns += _invalid_certificates(nodes)
     concerns += _signed_zones(document)
     concerns += _state_files(document)
-    beside = max((each.level for each in others(document)), default=Level.OK)
+    levels = [each.level for each in (*concerns, *others(document))]
     if document["hosts"] and all(host.get("withheld") for host in document["hosts"]):
-        flow = "Mail does not flow: the MX host names are not being served"
+        line = Flow("Mail does not flow: the MX host names are not being served")
     elif not machines:
-        flow = "This server has no nodes to check"
+        line = Flow("This server has no nodes to check")
     elif is_blind or refusal:
         none = f"none of its {len(machines)} nodes" if len(machines) > 1 else "no node"
-        flow = f"Cannot tell whether mail flows: this server can check {none}"
+        line = Flow(f"Cannot tell whether mail flows: this server can check {none}")
+    elif (line := flow(nodes)).is_alarming:
+        levels.append(Level.WARNING)
     else:
-        flow = flow_text(nodes)
-        if is_alarming(flow):
-            beside = max(beside, Level.WARNING)
-        else:
-            flow = _broken_delegation(document) or flow
-    return Headline(flow, tuple(sorted(concerns, key=lambda each: -each.level)), beside)
+        line = _broken_delegation(document) or line
+    level = max(levels, default=Level.OK)
+    advice = ADVICE[level]
+    is_proved = all(each["filtering"] is Filtering.TESTED for each in nodes if each["in_rotation"])
+    # The level stays OK, or a monitoring system would raise an alarm at each restart.
+    if level is Level.OK and _is_delegation_pending(document):
+        advice, is_proved = "still checking the delegation", False
+    return Headline(
+        line.at_risk if line.at_risk and level is Level.CRITICAL else line.text,
+        tuple(sorted(concerns, key=lambda each: -each.level)),
+        level,
+        advice,
+        line.is_alarming,
+        is_proved,
+    )
 
 
-def _broken_delegation(document: Document) -> str | None:
-    """Return the headline of the status if the delegation has an error, else None."""
+def _is_delegation_pending(document: Status) -> bool:
+    return "delegation" in document and document["delegation"]["state"] == "pending"
+
+
+def _broken_delegation(document: Status) -> Flow | None:
+    """Return the first line of the status if the delegation has an error, else None."""
     delegation = document.get("delegation")
     if delegation is None or all(each["severity"] != "error" for each in delegation["findings"]):
         return None
     if len(delegation["unresolved"]) == delegation["mx_names"] > 0:
-        return "Mail does not flow: no MX name resolves in the public DNS"
-    return "Mail may not arrive: the delegation is broken"
+        return Flow("Mail does not flow: no MX name resolves in the public DNS")
+    return Flow("Mail may not arrive: the delegation is broken")
 
 
-def others(document: Document) -> Iterator[Concern]:
+def others(document: Status) -> Iterator[Concern]:
     """Yield the problems in a status that are not about mail flow."""
     config = document["config"]
     if config["last_error"]:
@@ -100,13 +115,15 @@ def others(document: Document) -> Iterator[Concern]:
             yield Concern(
                 Level.WARNING, f"the domains of {source['source']} are not being updated: {why}"
             )
-    for error_text in document.get("cluster", {}).get("troubles", ()):
-        yield Concern(Level.WARNING, f"cluster: {error_text}")
-    for one in document.get("secondaries", ()):
-        gets_notify = one["last_notify"] is None or one["last_notify"]["result"] == "ok"
-        if one["behind"] and (one.get("late") or not gets_notify):
-            yield Concern(Level.WARNING, f"the secondary {one['address']} is {standing(one)}")
-    for one in document.get("other_servers", ()):
+    if cluster := document.get("cluster"):
+        yield from (Concern(Level.WARNING, f"cluster: {each}") for each in cluster["troubles"])
+    for secondary in document["secondaries"]:
+        notify = secondary["last_notify"]
+        gets_notify = notify is None or notify["result"] == "ok"
+        if secondary["behind"] and (secondary.get("late") or not gets_notify):
+            text = f"the secondary {secondary['address']} is {standing(secondary)}"
+            yield Concern(Level.WARNING, text)
+    for one in document["other_servers"]:
         if one["state"] == "silent":
             yield Concern(Level.CRITICAL, f"the name server {one['address']} does not answer")
         elif one["state"] == "differs":
@@ -115,36 +132,40 @@ def others(document: Document) -> Iterator[Concern]:
             yield Concern(Level.WARNING, text)
     for concern in document.get("concerns", ()):
         yield Concern(Level[concern["level"].upper()], concern["text"])
-    for hook in document.get("alerts", {}).get("hooks", ()):
-        if hook["trouble"]:
-            text = f"notification by {hook['hook']} failed: {hook['trouble']}"
-            yield Concern(Level.WARNING, text)
+    for hook in failing_hooks(document):
+        yield Concern(Level.WARNING, f"notification by {hook['hook']} failed: {hook['trouble']}")
 
 
-def _of_server(document: Document) -> Iterator[str]:
-    if not document.get("ready", True):
+def failing_hooks(document: Status) -> list[HookEntry]:
+    """Return the notification channels whose last delivery failed."""
+    hooks = document["alerts"]["hooks"] if "alerts" in document else []
+    return [hook for hook in hooks if hook["trouble"]]
+
+
+def _of_server(document: Status) -> Iterator[str]:
+    if not document["ready"]:
         yield "not ready yet: no queries are being answered"
-    yield from document.get("troubles", ())
+    yield from document["troubles"]
 
 
-def _state_files(document: Document) -> Iterator[Concern]:
-    for each in document.get("state_files", ()):
+def _state_files(document: Status) -> Iterator[Concern]:
+    for each in document["state_files"]:
         level = Level.CRITICAL if each["problem"] == "unreadable" else Level.WARNING
         yield Concern(level, each["message"])
 
 
-def _invalid_certificates(nodes: Sequence[Document]) -> Iterator[Concern]:
+def _invalid_certificates(nodes: Sequence[NodeEntry]) -> Iterator[Concern]:
     places = [
         f"{entry['node']} {entry['address']} for {abridged(hosts, SHOWN)}"
         for entry in nodes
-        if (hosts := entry.get("certificate_invalid_for")) and entry["state"] != "down"
+        if (hosts := entry["certificate_invalid_for"]) and not entry["condition"].is_out
     ]
     if places:
         yield Concern(Level.WARNING, f"certificate not valid: {abridged(places, SHOWN)}")
 
 
-def _signed_zones(document: Document) -> Iterator[Concern]:
-    for one in document.get("signed_zones", ()):
+def _signed_zones(document: Status) -> Iterator[Concern]:
+    for one in document["signed_zones"]:
         is_bogus = one["parent"] == "foreign" and not one["zone"].startswith("profile:")
         yield Concern(Level.CRITICAL if is_bogus else Level.WARNING, one["trouble"])
 
@@ -152,7 +173,7 @@ def _signed_zones(document: Document) -> Iterator[Concern]:
 # --- problems of MX hosts ---------------------------------------------------------------------
 
 
-def _unhealthy_hosts(hosts: Sequence[Document]) -> Iterator[Concern]:
+def _unhealthy_hosts(hosts: Sequence[HostEntry]) -> Iterator[Concern]:
     # A host that fails open is also marked as degraded; report it only as failing open.
     failing = [host for host in hosts if host["failopen"]]
     degraded = [host for host in hosts if host["degraded"] and not host["failopen"]]
@@ -164,7 +185,7 @@ def _unhealthy_hosts(hosts: Sequence[Document]) -> Iterator[Concern]:
         yield Concern(Level.CRITICAL, text)
 
 
-def _names(hosts: Sequence[Document]) -> str:
+def _names(hosts: Sequence[HostEntry]) -> str:
     families: dict[str, list[str]] = {}
     for host in hosts:
         families.setdefault(host["host"].removesuffix("."), []).append(Family(host["family"]).text)

@@ -3,20 +3,20 @@
 from collections.abc import Iterator, Mapping, Sequence
 from html import escape
 from itertools import groupby
-from typing import Any, Final
+from typing import Final
 
 from rrdns.model.abridged import abridged
+from rrdns.model.conditions import Condition
 from rrdns.model.targets import Family
+from rrdns.web.documents import HostEntry, NodeEntry
 from rrdns.web.html_table import state_html
-from rrdns.web.node_concerns import SHOWN, state_text
-
-Document = dict[str, Any]
+from rrdns.web.node_concerns import SHOWN
+from rrdns.web.node_labels import Tone, filter_label, state_text, state_tone
 
 _FOLDED_ADDRESSES: Final = 8
-_CSS_CLASSES: Final = {"up": "up", "down": "down", "drained": "forced", "forced up": "forced"}
 
 
-def cards(hosts: Sequence[Document], nodes: Sequence[Document]) -> Iterator[str]:
+def cards(hosts: Sequence[HostEntry], nodes: Sequence[NodeEntry]) -> Iterator[str]:
     """Yield the HTML card of each MX name; the arguments are from the status JSON."""
     entries = {entry["address"]: entry for entry in reversed(nodes)}
     for name, families in groupby(hosts, lambda host: host["host"]):
@@ -24,7 +24,7 @@ def cards(hosts: Sequence[Document], nodes: Sequence[Document]) -> Iterator[str]
         yield f'<section class="card"><h3>{escape(name.removesuffix("."))}</h3>{body}</section>\n'
 
 
-def _family(host: Document, entries: Mapping[str, Document]) -> str:
+def _family(host: HostEntry, entries: Mapping[str, NodeEntry]) -> str:
     family, addresses = Family(host["family"]).text, host["addresses"]
     body = f"<ul>{''.join(_address(entries[address]) for address in addresses)}</ul>"
     if len(addresses) > _FOLDED_ADDRESSES:
@@ -40,17 +40,19 @@ def _family(host: Document, entries: Mapping[str, Document]) -> str:
     return body
 
 
-def _address(entry: Document) -> str:
+def _address(entry: NodeEntry) -> str:
     # An address can be down and still be returned: if all addresses fail, the host fails open.
-    state = "" if state_text(entry) == "up" else f" {node_state(entry)}"
+    remark = f" {node_state(entry)}"
+    if entry["condition"] is Condition.UP:
+        words, tone = filter_label(entry)
+        remark = f" {state_html(tone, words)}" if tone in (Tone.DOUBTFUL, Tone.BAD) else ""
     node = f'<span class="soft">{escape(entry["node"])}</span>'
-    return f"<li>{breakable(entry['address'])} {node}{state}</li>"
+    return f"<li>{breakable(entry['address'])} {node}{remark}</li>"
 
 
-def node_state(entry: Document) -> str:
+def node_state(entry: NodeEntry) -> str:
     """Return the state of an address as coloured HTML."""
-    word = state_text(entry)
-    return state_html(_CSS_CLASSES.get(word, "unknown"), word)
+    return state_html(state_tone(entry), state_text(entry))
 
 
 def breakable(text: str) -> str:

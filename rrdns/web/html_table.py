@@ -24,5 +24,5 @@ def html_table(
 
 
 def state_html(css_class: str, text: str) -> str:
-    """Return a text in the colour of a state: `up`, `down`, `unknown` or `forced`."""
+    """Return a text in the colour of a state: `up`, `plain`, `down`, `unknown` or `forced`."""
     return f'<span class="state {css_class}">{escape(text)}</span>'

@@ -1,11 +1,13 @@
 """Types that define metric families, whose samples are read at scrape time."""
 
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
+from functools import cached_property
 from typing import TYPE_CHECKING
 
+from rrdns.model.conditions import Condition
 from rrdns.web.feature_status import FeatureMetric, MetricKind
-from rrdns.web.view import TargetUse, View
+from rrdns.web.view import TargetUse, View, conditions
 
 if TYPE_CHECKING:
     from prometheus_client.core import Metric
@@ -20,6 +22,11 @@ class Scrape:
     view: View
     uses: tuple[TargetUse, ...]
     in_rotation: frozenset[TargetUse]
+
+    @cached_property
+    def conditions(self) -> Mapping[TargetUse, Condition]:
+        """The condition of each address."""
+        return conditions(self.view)
 
 
 Row = tuple[Sequence[str], float]

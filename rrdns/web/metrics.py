@@ -5,18 +5,19 @@ scrape, and `exposition.py` encodes them. The counters themselves are kept by th
 the counted work.
 """
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 
 from rrdns import __version__
 from rrdns.features.table import FEATURES
+from rrdns.model.conditions import Condition
 from rrdns.model.names import to_text
-from rrdns.model.targets import Check, ProbeResult, Reason, TargetKey, Verdict
+from rrdns.model.targets import Check, ProbeResult, Reason, TargetKey
 from rrdns.web.certificate_metrics import CERTIFICATE_FAMILIES
 from rrdns.web.check_results import CHECK_FAMILIES
 from rrdns.web.metric_family import TARGET, Family, Rows, Scrape, from_feature, single
 from rrdns.web.source_metrics import SOURCE_FAMILIES
 from rrdns.web.state_files import STATE_FILE_FAMILIES
-from rrdns.web.view import TargetUse, View, exceptions, is_flapping, selections
+from rrdns.web.view import TargetUse, View, is_flapping, selections
 
 # The counters for these failure reasons are exported from the start, with the value 0. The counter
 # for any other reason appears with its first failure.
@@ -30,6 +31,14 @@ _FAILURES = (
     Reason.LOCAL,
 )
 _NO_FAILURES = dict.fromkeys(_FAILURES, 0)
+# A flap hold and an invalid certificate have metrics and alerts of their own.
+_HEALTHY = (
+    Condition.UP,
+    Condition.UNKNOWN,
+    Condition.FORCED_UP,
+    Condition.HELD_OUT,
+    Condition.UNFIT,
+)
 
 
 def _build_info(scrape: Scrape) -> Rows:
@@ -52,12 +61,8 @@ def _leads(scrape: Scrape) -> Rows:
                 yield key, 0
 
 
-def _node_healthy(scrape: Scrape) -> Rows:
-    for use in scrape.uses:
-        if forced := use.override(scrape.view):
-            yield use.labels, forced[1].state is Verdict.UP
-        else:
-            yield use.labels, scrape.view.assessment(use.target).counts_as_healthy
+def _has_condition(*wanted: Condition) -> Callable[[Scrape], Rows]:
+    return lambda scrape: ((use.labels, one in wanted) for use, one in scrape.conditions.items())
 
 
 def _node_override(scrape: Scrape) -> Rows:
@@ -70,19 +75,8 @@ def _node_in_rotation(scrape: Scrape) -> Rows:
     return ((use.labels, use in scrape.in_rotation) for use in scrape.uses)
 
 
-def _node_unchecked(scrape: Scrape) -> Rows:
-    for use in scrape.uses:
-        is_unknown = scrape.view.assessment(use.target).verdict is Verdict.UNKNOWN
-        yield use.labels, is_unknown and use.override(scrape.view) is None
-
-
 def _node_flapping(scrape: Scrape) -> Rows:
     return ((use.labels, is_flapping(scrape.view, use.target)) for use in scrape.uses)
-
-
-def _node_held_out(scrape: Scrape) -> Rows:
-    held_out = exceptions(scrape.view).held_out
-    return ((use.labels, use in held_out) for use in scrape.uses)
 
 
 def _host_failopen(scrape: Scrape) -> Rows:
@@ -165,20 +159,20 @@ FAMILIES: tuple[Family, ...] = (
            (), single(lambda view: view.traffic.tcp_connections)),
     Family("rrdns_node_healthy", "gauge",
            "Whether an address counts as healthy. An override takes precedence over checks.",
-           TARGET, _node_healthy),
+           TARGET, _has_condition(*_HEALTHY)),
     Family("rrdns_node_in_rotation", "gauge",
            "Whether an address is in the DNS answers of any MX host.",
            TARGET, _node_in_rotation),
     Family("rrdns_node_override", "gauge", "1 while an operator's override is active.",
            (*TARGET, "state"), _node_override),
     Family("rrdns_node_unchecked", "gauge",
-           "1 while an address counts as healthy only because it has no health check result.",
-           TARGET, _node_unchecked),
+           "1 while an address has no verdict. It counts as healthy unless it is pending.",
+           TARGET, _has_condition(Condition.UNKNOWN, Condition.PENDING)),
     Family("rrdns_node_flapping", "gauge", "1 while an address is flapping (failing repeatedly).",
            TARGET, _node_flapping),
     Family("rrdns_node_held_out", "gauge",
            "1 while flap damping keeps an address that passes its checks out of the answers.",
-           TARGET, _node_held_out),
+           TARGET, _has_condition(Condition.HELD_OUT)),
     Family("rrdns_host_failopen", "gauge",
            "1 while a host is failing open because too few of its addresses are healthy.",
            ("host", "family"), _host_failopen),
@@ -220,7 +214,7 @@ FAMILIES: tuple[Family, ...] = (
     Family("rrdns_config_info", "info", "The active configuration.",
            ("sha256",), _config_info),
     Family("rrdns_answers_info", "info",
-           "A checksum of the served data; equal on servers that give the same answers.",
+           "A checksum of the configured data and the overrides; it ignores health states.",
            ("digest",), lambda scrape: [((scrape.view.digest(),), 1)]),
     Family("rrdns_transfers_total", "counter",
            "Zone transfer requests from secondaries, by type of response and result.",

@@ -4,165 +4,120 @@ They are built from the API's JSON, as in `headline`.
 """
 
 from collections import Counter
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from itertools import islice
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 from rrdns.model.abridged import abridged
+from rrdns.model.conditions import Condition, Filtering
+from rrdns.model.targets import Caution, Reason
+from rrdns.web.causes import Cause, Past, agent_drain, cause, warnings_of
 from rrdns.web.concerns import Concern, Level
-from rrdns.web.words import (
-    age_text,
-    hold_text,
-    pending_text,
-    result_text,
-    since_text,
-    state_reason,
-    warnings_of,
-)
-
-Document = Mapping[str, Any]
+from rrdns.web.documents import NodeEntry, ResultEntry, Status
+from rrdns.web.words import age_text, hold_end_text, result_text, since_text
 
 SHOWN = 3
 # A node that has waited this long for its checks after a drain or a reload counts as failed. The
 # alerts wait as long.
 _PENDING_SECONDS = 20.0
-_PLURALS = {"is": "are", "was": "were", "has": "have", "rejects": "reject"}
+_PLURALS = {"is": "are", "was": "were", "has": "have", "rejects": "reject", "accepts": "accept"}
 
 
 class Filter(NamedTuple):
     """A node (a mail filter), with the status entries of its addresses."""
 
     name: str
-    entries: Sequence[Document]
+    entries: Sequence[NodeEntry]
 
     @property
     def is_down(self) -> bool:
         """Whether none of the node's addresses accepts mail."""
-        return all(map(_is_out, self.entries))
+        return all(each["condition"].is_out for each in self.entries)
+
+    def is_all(self, *conditions: Condition) -> bool:
+        """Return whether each of the node's addresses has one of these conditions."""
+        return all(each["condition"] in conditions for each in self.entries)
 
     @property
-    def is_pending(self) -> bool:
-        """Whether all of the node's addresses have yet to pass their checks."""
-        return all(map(_is_pending, self.entries))
+    def is_drained(self) -> bool:
+        """Whether an operator or the node's agent has taken all of its addresses out."""
+        return all(each["condition"].is_drained for each in self.entries)
 
 
-def filters(nodes: Iterable[Document]) -> list[Filter]:
+def filters(nodes: Iterable[NodeEntry]) -> list[Filter]:
     """Group the `nodes` entries of a status, one per address, by node."""
-    by_node: dict[str, list[Document]] = {}
+    by_node: dict[str, list[NodeEntry]] = {}
     for entry in nodes:
         by_node.setdefault(entry["node"], []).append(entry)
     return [Filter(name, entries) for name, entries in by_node.items()]
 
 
-# --- what a status entry says about its address ---------------------------------------------------
+class _Remark(NamedTuple):
+    """What to say after the names of some nodes."""
+
+    level: Level
+    cause: Cause
 
 
-def _failure(entry: Document, check: str, reason: str) -> Document | None:
-    """Return the result that holds a check down, if it has this reason."""
-    state = entry.get("checks", {}).get(check, {})
-    # Servers of earlier releases send only the last result.
-    failure: Document | None = state.get("failure", state.get("last"))
-    return failure if failure and failure["result"] == reason else None
+def _with_subject(names: Sequence[str], why: Cause) -> str:
+    """Put the names before a text, and make its verb agree if it begins with one."""
+    subject, text = abridged(names, SHOWN), why.with_advice(*names)
+    verb, _, rest = text.partition(" ")
+    if verb not in _PLURALS:
+        return f"{subject}: {text}"
+    return f"{subject} {_PLURALS[verb] if len(names) > 1 else verb} {rest}"
 
 
-def agent_drain(entry: Document) -> Document | None:
-    """Return the agent's report that drains an address; it stands while the agent is off."""
-    return _failure(entry, "agent", "agent_drain")
+def _grouped(remarks: Iterable[tuple[str, _Remark]], rest: str) -> Iterator[Concern]:
+    """Yield each remark once, after the names of its nodes, worst first.
 
-
-def is_drained(entry: Document) -> bool:
-    """Return whether an operator or the node's agent has taken an address out."""
-    return entry["state"] == "down" and bool(entry["override"] or agent_drain(entry))
-
-
-def has_warning(entry: Document, code: str) -> bool:
-    """Return whether any check of an address has this warning."""
-    return any(each["warning"] == code for each in entry.get("warnings", ()))
-
-
-def is_unfiltered(entry: Document) -> bool:
-    """Return whether an address accepts a sample that it used to reject."""
-    if "fast" in entry.get("failed", ()):
-        return False
-    return has_warning(entry, "unfiltered") or bool(_failure(entry, "transaction", "unfiltered"))
-
-
-def is_well(entry: Document) -> bool:
-    """Return whether an address is in DNS, and nothing about it needs attention."""
-    remarks = entry["override"] or entry.get("failed") or entry.get("warnings")
-    return entry["state"] == "up" and entry["in_rotation"] and not remarks
-
-
-def state_text(entry: Document) -> str:
-    """Return the state of an address in a word or two."""
-    if entry["override"] or is_drained(entry):
-        return "drained" if entry["state"] == "down" else "forced up"
-    if entry.get("held_out") or entry.get("full"):
-        return "held out" if entry["held_out"] else "overloaded"
-    return "pending" if _is_pending(entry) else str(entry["state"])
-
-
-def _is_pending(entry: Document) -> bool:
-    return entry["state"] == "unknown" and bool(entry.get("pending"))
-
-
-def _is_out(entry: Document) -> bool:
-    """Return whether an address is down, or is out of rotation because of its certificate."""
-    return (entry["state"] == "down" and not entry.get("full")) or _is_kept_out(entry)
-
-
-def _is_kept_out(entry: Document) -> bool:
-    """Return whether a healthy address is excluded from answers for its certificate (DANE)."""
-    last = entry["last"]
-    is_up = entry["state"] == "up" and not entry.get("in_rotation", True)
-    return is_up and last is not None and last["result"] == "tls"
-
-
-# --- the messages ---------------------------------------------------------------------------------
-
-
-def _grouped(concerns: Iterable[tuple[str, Concern]], rest: str) -> Iterator[Concern]:
-    """Yield each concern once, after the names of its nodes, worst first.
-
-    Concerns beyond the first SHOWN are replaced by `rest` and their nodes' names.
+    Remarks beyond the first SHOWN are replaced by `rest` and their nodes' names.
     """
-    nodes: dict[Concern, dict[str, None]] = {}
-    for name, concern in sorted(concerns, key=lambda each: -each[1].level):
-        nodes.setdefault(concern, {})[name] = None
-    for (level, text), names in islice(nodes.items(), SHOWN):
-        subject, (verb, _, after) = abridged([*names], SHOWN), text.partition(" ")
-        if verb not in _PLURALS:
-            yield Concern(level, f"{subject}: {text}")
-        else:
-            yield Concern(level, f"{subject} {_PLURALS[verb] if len(names) > 1 else verb} {after}")
+    nodes: dict[_Remark, dict[str, None]] = {}
+    for name, remark in sorted(remarks, key=lambda each: -each[1].level):
+        nodes.setdefault(remark, {})[name] = None
+    for (level, why), names in islice(nodes.items(), SHOWN):
+        yield Concern(level, _with_subject([*names], why))
     if hidden := [*nodes][SHOWN:]:
-        names = {name: None for concern in hidden for name in nodes[concern]}
+        names = {name: None for remark in hidden for name in nodes[remark]}
         yield Concern(hidden[0].level, f"{rest}: {abridged([*names], SHOWN)}")
+
+
+def _because(words: str, entries: Iterable[NodeEntry]) -> Cause:
+    """Return `words` with the most common cause among these addresses, if any is known."""
+    causes = Counter(each for each in map(cause, entries) if each.text)
+    if not causes:
+        return Cause(words)
+    [(why, _)] = causes.most_common(1)
+    return why._replace(text=f"{words}: {why.text}")
 
 
 def down(down: Sequence[Filter], is_all: bool, now: float) -> Iterator[Concern]:
     """Yield which nodes are down or drained, since when and why; the most recent first."""
     failed, drained = [], []
-    are_all_drained = is_all and all(is_drained(entry) for node in down for entry in node.entries)
+    are_all_drained = is_all and all(node.is_drained for node in down)
     for node in sorted(down, key=lambda each: -_since(each)):
-        if all(map(is_drained, node.entries)):
+        if node.is_drained:
             text = f"was {_drain_text(node.entries[0])} ({age_text(now - _since(node))} ago)"
             # Unlike an operator's drain, an agent's does not protect the last healthy node.
-            level = Level.OK if all(each["override"] for each in node.entries) else Level.WARNING
-            drained.append((node.name, Concern(Level.CRITICAL if are_all_drained else level, text)))
+            level = Level.OK if node.is_all(Condition.DRAINED) else Level.WARNING
+            level = Level.CRITICAL if are_all_drained else level
+            drained.append((node.name, _Remark(level, Cause(text))))
             continue
-        is_unfit = all(map(_is_kept_out, node.entries))
-        state = "not in rotation" if is_unfit else f"down {since_text(_since(node), now)}"
-        text = f"is {state}{_why(each for each in node.entries if not is_drained(each))}"
-        failed.append((node.name, Concern(Level.CRITICAL if is_all else Level.WARNING, text)))
+        words = f"is down {since_text(_since(node), now)}"
+        if node.is_all(Condition.UNFIT):
+            words = "has no valid certificate"
+        why = _because(words, (each for each in node.entries if not each["condition"].is_drained))
+        failed.append((node.name, _Remark(Level.CRITICAL if is_all else Level.WARNING, why)))
     yield from _grouped(failed, "also down")
     yield from _grouped(drained, "also drained")
 
 
-def _drain_text(entry: Document) -> str:
-    if (report := agent_drain(entry)) and not entry["override"]:
-        return result_text(report)
-    return f"drained by an operator: {entry['override']['reason']}".removesuffix(": ")
+def _drain_text(entry: NodeEntry) -> str:
+    if override := entry["override"]:
+        return f"drained by an operator: {override['reason']}".removesuffix(": ")
+    report = agent_drain(entry)
+    return result_text(report) if report else "drained by its agent"
 
 
 def most_failed(nodes: Sequence[Filter], now: float) -> Iterator[Concern]:
@@ -171,63 +126,73 @@ def most_failed(nodes: Sequence[Filter], now: float) -> Iterator[Concern]:
     A node has failed if one of its addresses has, and no other is known to work.
     """
 
-    def has_failed(entry: Document) -> bool:
-        is_down = entry["state"] == "down" and not is_drained(entry) and not entry.get("full")
-        return is_down or _is_overdue(entry, now)
+    def has_failed(entry: NodeEntry) -> bool:
+        return entry["condition"] is Condition.DOWN or _is_overdue(entry, now)
+
+    def is_working(entry: NodeEntry) -> bool:
+        condition = entry["condition"]
+        return condition is Condition.FORCED_UP or bool(entry["works"] and not condition.is_drained)
 
     failed = sum(
-        any(map(has_failed, node.entries))
-        and not any(entry["state"] == "up" or entry.get("full") for entry in node.entries)
+        any(map(has_failed, node.entries)) and not any(map(is_working, node.entries))
         for node in nodes
     )
     if 2 * failed > len(nodes):
         yield Concern(Level.CRITICAL, f"most nodes have failed: {failed} of {len(nodes)}")
 
 
-def _is_overdue(entry: Document, now: float) -> bool:
-    return _is_pending(entry) and now - entry["since"] >= _PENDING_SECONDS
+def _is_overdue(entry: NodeEntry, now: float) -> bool:
+    return entry["condition"] is Condition.PENDING and now - entry["since"] >= _PENDING_SECONDS
 
 
-def pending(nodes: Iterable[Document], now: float) -> Iterator[Concern]:
+def pending(nodes: Iterable[NodeEntry], now: float) -> Iterator[Concern]:
     """Yield the nodes that have yet to pass a check after a drain or a reload."""
-    concerns = []
-    for entry in filter(_is_pending, nodes):
-        level = Level.WARNING if _is_overdue(entry, now) else Level.OK
-        where = "" if entry["in_rotation"] else f"out of DNS {since_text(entry['since'], now)}, "
-        concerns.append((entry["node"], Concern(level, f"is {where}{pending_text(entry)}")))
-    return _grouped(concerns, "also waiting to pass a check")
-
-
-def overruled(nodes: Iterable[Document]) -> Iterator[Concern]:
-    """Yield the nodes that fail this server's checks, but are up by an override or by a vote."""
-    concerns = []
+    remarks = []
     for entry in nodes:
-        # Servers of earlier releases do not send "failed".
-        is_failing = entry.get("failed", entry.get("probed", entry)["state"] == "down")
-        if entry["state"] == "up" and is_failing:
-            how = "forced up by an override" if entry["override"] else "up by the cluster's vote"
-            text = f"is {how}, although this server's checks fail{_why([entry])}"
-            concerns.append((entry["node"], Concern(Level.WARNING, text)))
-    return _grouped(concerns, "also up although checks fail")
+        if entry["condition"] is Condition.PENDING:
+            level, why = Level.WARNING if _is_overdue(entry, now) else Level.OK, cause(entry)
+            where = f"out of DNS {since_text(entry['since'], now)}, "
+            why = why._replace(text=f"is {'' if entry['in_rotation'] else where}{why.text}")
+            remarks.append((entry["node"], _Remark(level, why)))
+    return _grouped(remarks, "also waiting to pass a check")
 
 
-def warnings(nodes: Iterable[Document]) -> Iterator[Concern]:
+def overruled(nodes: Iterable[NodeEntry]) -> Iterator[Concern]:
+    """Yield the nodes that fail this server's checks, but are up by an override or by a vote."""
+    how = {
+        Condition.FORCED_UP: "forced up by an override",
+        Condition.UP: "up by the cluster's vote",
+        Condition.UNKNOWN: "not down by the cluster's vote",
+    }
+    remarks = []
+    for entry in nodes:
+        if entry["failed"] and entry["condition"] in how:
+            words = f"is {how[entry['condition']]}, although this server's checks fail"
+            remarks.append((entry["node"], _Remark(Level.WARNING, _because(words, [entry]))))
+    return _grouped(remarks, "also up although checks fail")
+
+
+def warnings(nodes: Iterable[NodeEntry]) -> Iterator[Concern]:
     """Yield the warnings of the checks, and the nodes in DNS that have stopped filtering."""
-    concerns = []
+    remarks = []
     for entry in nodes:
         name = entry["node"]
-        if is_unfiltered(entry) and entry["in_rotation"]:
-            concerns.append((name, Concern(Level.CRITICAL, "is in DNS and not filtering mail")))
+        if entry["filtering"] is Filtering.FAILED and entry["in_rotation"]:
+            why = Cause("is in DNS and not filtering mail")
+            remarks.append((name, _Remark(Level.CRITICAL, why)))
         # A drained node may be switched off, and its agent with it.
-        for (_, code), text in () if is_drained(entry) else warnings_of(entry).items():
-            level = Level.CRITICAL if code == "control_rejected" else Level.WARNING
-            concerns.append((name, Concern(level, text)))
-    return _grouped(concerns, "more warnings (see the list of nodes)")
+        if entry["condition"].is_drained and not entry["in_rotation"]:
+            continue
+        for (_, code), why in warnings_of(entry).items():
+            level = Level.CRITICAL if code == Caution.CONTROL_REJECTED else Level.WARNING
+            remarks.append((name, _Remark(level, why)))
+    return _grouped(remarks, "more warnings (see the list of nodes)")
 
 
-def full(nodes: Iterable[Document]) -> Iterator[Concern]:
+def full(nodes: Iterable[NodeEntry]) -> Iterator[Concern]:
     """Yield the nodes that reply 421 but stay in rotation, because the other nodes are busy too."""
-    if names := list(dict.fromkeys(one["node"] for one in nodes if one.get("full"))):
+    overloaded = (one["node"] for one in nodes if one["condition"] is Condition.OVERLOADED)
+    if names := list(dict.fromkeys(overloaded)):
         text = (
             "overloaded (421), but kept in rotation because the other nodes are busy too:"
             f" {abridged(names, SHOWN)}"
@@ -235,84 +200,66 @@ def full(nodes: Iterable[Document]) -> Iterator[Concern]:
         yield Concern(Level.WARNING, text)
 
 
-def flapping(nodes: Iterable[Document], now: float) -> Iterator[Concern]:
+def flapping(nodes: Iterable[NodeEntry], now: float) -> Iterator[Concern]:
     """Yield the nodes that fail again and again, and until when flap damping holds them out."""
-    entries: dict[str, Document] = {}
+    entries: dict[str, NodeEntry] = {}
     for entry in nodes:
-        if entry.get("held_out") or (entry.get("flapping") and entry["node"] not in entries):
+        if entry["held_out"] or (entry["flapping"] and entry["node"] not in entries):
             entries[entry["node"]] = entry
     for name, entry in islice(entries.items(), SHOWN):
         text = f"{name} is flapping"
-        if entry["held_out"]:
-            text += (
-                f", and {hold_text(entry['held_out'], now)}; `rrdns node up {name}` puts it back"
-                " now"
-            )
+        if hold := entry["held_out"]:
+            text += f", and held out {hold_end_text(hold, now)}"
+            text = Cause(text, Past.DOUBT).with_advice(name)
         yield Concern(Level.WARNING, text)
     if len(entries) > SHOWN:
         yield Concern(Level.WARNING, f"{len(entries)} nodes in total are flapping")
 
 
 def _since(of: Filter) -> float:
-    return max(float(entry["since"]) for entry in of.entries)
+    return max(entry["since"] for entry in of.entries)
 
 
 def partly_down(nodes: Sequence[Filter]) -> Iterator[Concern]:
     """Yield the addresses that are down on nodes that still have working addresses."""
-    failed = [
-        entry
-        for node in nodes
-        for entry in node.entries
-        if entry["state"] == "down" and not is_drained(entry) and not entry.get("full")
-    ]
-    if failed:
-        places = [f"{one['node']}/{one['role']} {one['address']}" for one in failed]
-        what = "one address is" if len(failed) == 1 else f"{len(failed)} addresses are"
-        text = f"{what} down on nodes that are otherwise up: {abridged(places, SHOWN)}"
-        yield Concern(Level.WARNING, text)
+    entries = (entry for node in nodes for entry in node.entries)
+    if not (failed := [entry for entry in entries if entry["condition"] is Condition.DOWN]):
+        return
+    what = "one address is" if len(failed) == 1 else f"{len(failed)} addresses are"
+    places = abridged([f"{one['node']} {one['address']}" for one in failed], SHOWN)
+    why = Cause(f"{what} down on nodes that are otherwise up: {places}")
+    if len(set(map(cause, failed))) == 1:
+        why = _because(why.text, failed)
+    yield Concern(Level.WARNING, why.with_advice(*dict.fromkeys(one["node"] for one in failed)))
 
 
-def _why(entries: Iterable[Document]) -> str:
-    """Return the most common reason why these addresses are not healthy, as ``: REASON``."""
-    reasons = Counter(filter(None, map(state_reason, entries)))
-    return f": {reasons.most_common(1)[0][0]}" if reasons else ""
-
-
-def _is_lost(entry: Document) -> bool:
-    return _is_out(entry) and _is_unheard(entry)
-
-
-def _is_unheard(entry: Document) -> bool:
-    """Return whether the last health check of an address got no response."""
+def _is_lost(entry: NodeEntry) -> bool:
+    """Return whether an address is out, and its last health check got no response."""
     last = entry["last"]
-    if last is None or last["phase"] != "connect":
+    if not entry["condition"].is_out or last is None or last["phase"] != "connect":
         return False
-    return last["result"] in ("timeout", "unreachable")
+    return last["result"] in (Reason.TIMEOUT, Reason.UNREACHABLE)
 
 
-def _local(nodes: Iterable[Document]) -> list[Document]:
-    """Return the entries whose last health check failed because of a local error."""
-    return [one for one in nodes if one["last"] is not None and one["last"]["result"] == "local"]
+def _local(nodes: Iterable[NodeEntry]) -> list[tuple[NodeEntry, ResultEntry]]:
+    """Return the entries whose last health check failed because of a local error, with it."""
+    results = ((one, one["last"]) for one in nodes)
+    return [(one, last) for one, last in results if last and last["result"] == Reason.LOCAL]
 
 
-def is_blind(nodes: Sequence[Document]) -> bool:
-    """Return whether local errors prevent all health checks from being sent."""
-    checked = [one for one in nodes if one["last"] is not None]
-    return bool(checked) and len(_local(checked)) == len(checked)
-
-
-def unchecked(nodes: Sequence[Document]) -> Iterator[Concern]:
+def unchecked(nodes: Sequence[NodeEntry]) -> Iterator[Concern]:
     """Yield how many addresses cannot be checked because of a local error."""
     if local := _local(nodes):
-        level = Level.CRITICAL if is_blind(nodes) else Level.WARNING
-        count = f"{len(local)} of {len(nodes)} addresses"
-        yield Concern(level, f"this server cannot check {count}: {local[0]['last']['text']}")
+        is_all = len(local) == sum(one["last"] is not None for one in nodes)
+        count, (_, first) = f"{len(local)} of {len(nodes)} addresses", local[0]
+        text = f"this server cannot check {count}: {first['text']}"
+        yield Concern(Level.CRITICAL if is_all else Level.WARNING, text)
 
 
-def seen_elsewhere(document: Document) -> Iterator[Concern]:
+def seen_elsewhere(document: Status) -> Iterator[Concern]:
     """Yield the nodes that cannot be checked from here, and that peers omit from their answers."""
-    unseen = {one["address"]: one["node"] for one in _local(document["nodes"])}
-    for server in document.get("other_servers", ()):
+    unseen = {one["address"]: one["node"] for one, _ in _local(document["nodes"])}
+    for server in document["other_servers"]:
         omitted = {
             unseen[address]
             for each in server["differences"]
@@ -332,11 +279,11 @@ def _words(answer: str) -> set[str]:
     return set(answer.replace(",", " ").split())
 
 
-def refused_greeting(nodes: Sequence[Document]) -> str:
+def refused_greeting(nodes: Sequence[NodeEntry]) -> str:
     """Return advice if every node refuses EHLO, which points to a fault on this server's side."""
     last = [node["last"] for node in nodes if node["last"] is not None]
     if len(last) > 1 and all(
-        each["result"] == "rejected" and each["phase"] == "ehlo" for each in last
+        each["result"] == Reason.REJECTED and each["phase"] == "ehlo" for each in last
     ):
         return (
             f"Every node refuses our greeting ({result_text(last[0])}): set health.helo to a full"
@@ -345,7 +292,7 @@ def refused_greeting(nodes: Sequence[Document]) -> str:
     return ""
 
 
-def blocked(nodes: Sequence[Document]) -> Iterator[Concern]:
+def blocked(nodes: Sequence[NodeEntry]) -> Iterator[Concern]:
     """Yield a firewall hint if no address responds, overall or within one address family."""
     families = {
         name: [each for each in nodes if (":" in each["address"]) is (name == "IPv6")]

@@ -3,6 +3,7 @@
 import re
 
 from rrdns.model.targets import CheckKind, ProbeResult, Reason
+from rrdns.web.check_results import result_entry
 from rrdns.web.words import STEPS, result_text
 
 _CODED = re.compile(
@@ -30,4 +31,6 @@ def sentence(reason: str) -> str:
     if not (match := _CODED.fullmatch(reason)):
         return reason
     phase = "connect" if match[4] else match["phase"]
-    return result_text({**match.groupdict(""), "phase": phase, "code": int(match["code"] or 0)})
+    code = int(match["code"]) if match["code"] else None
+    result = ProbeResult(Reason(match["result"]), phase, code, match["text"] or "")
+    return result_text(result_entry(match["check"] or CheckKind.FAST, result))

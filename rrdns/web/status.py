@@ -1,35 +1,45 @@
 """The JSON of `/api/v1/status`, made from a View; docs/api.md explains the keys."""
 
 from collections.abc import Iterator
-from typing import Any
+from typing import cast
 
 from rrdns import __version__
+from rrdns.model.conditions import Condition, works
 from rrdns.model.hosts import Host, Selection
 from rrdns.model.names import suffix_offsets, to_text
 from rrdns.model.sources import SourceState
 from rrdns.model.targets import Override
 from rrdns.selection.overrides import Place, idle
 from rrdns.web.check_results import check_entries
+from rrdns.web.documents import (
+    AddressEntry,
+    ConfigEntry,
+    HostEntry,
+    ListedOverride,
+    NodeEntry,
+    OverrideEntry,
+    SourceEntry,
+    Status,
+)
 from rrdns.web.view import (
     TargetUse,
     View,
-    exceptions,
+    conditions,
     held_until,
     in_rotation,
     is_flapping,
     selections,
-    uses,
 )
 
 
-def status(view: View) -> dict[str, Any]:
+def status(view: View) -> Status:
     """Return the whole status; times are unix seconds, durations seconds."""
     return {**summary(view), "nodes": list(nodes(view)), "hosts": list(hosts(view))}
 
 
-def summary(view: View) -> dict[str, Any]:
-    """Return the status without its lists of nodes and hosts, which can be large."""
-    config: dict[str, Any] = {
+def summary(view: View) -> Status:
+    """Return the status with empty lists of nodes and hosts, because those can be large."""
+    config: ConfigEntry = {
         "sha256": view.config.sha256,
         "loaded": view.reload.loaded_at,
         "last_error": view.reload.last_error,
@@ -37,7 +47,7 @@ def summary(view: View) -> dict[str, Any]:
     if view.reload.last_error is not None:
         config["in_part"] = view.reload.in_part
         config["stale"] = view.reload.stale
-    document = {
+    document: Status = {
         "name": view.name,
         "version": __version__,
         "generation": view.generation,
@@ -52,18 +62,24 @@ def summary(view: View) -> dict[str, Any]:
         "secondaries": [],
         "other_servers": [],
         "signed_zones": [],
+        "state_files": [
+            {"file": file, "problem": problem, "message": message, "needs_repair": needs_repair}
+            for file, problem, message, needs_repair in view.state_files
+        ],
+        "nodes": [],
+        "hosts": [],
     }
-    document["state_files"] = [each._asdict() for each in view.state_files]
     if view.sources:
         document["sources"] = [_source(view, name, state) for name, state in view.sources.items()]
     if concerns := [concern for feature in view.features for concern in feature.concerns]:
         document["concerns"] = [
             {"level": level.name.lower(), "text": text} for level, text in concerns
         ]
-    return {**document, **view.feature_keys}
+    document.update(cast("Status", view.feature_keys))
+    return document
 
 
-def _source(view: View, name: str, state: SourceState) -> dict[str, Any]:
+def _source(view: View, name: str, state: SourceState) -> SourceEntry:
     return {
         "source": name,
         "domains": state.domains,
@@ -76,7 +92,7 @@ def _source(view: View, name: str, state: SourceState) -> dict[str, Any]:
     }
 
 
-def overrides(view: View) -> Iterator[dict[str, Any]]:
+def overrides(view: View) -> Iterator[ListedOverride]:
     """Yield an entry for each override, even if its node or role is no longer configured."""
     without_use = idle(view.overrides, view.config)
     for place, override in view.overrides.items():
@@ -88,7 +104,7 @@ def overrides(view: View) -> Iterator[dict[str, Any]]:
         }
 
 
-def override_entry(place: Place, override: Override) -> dict[str, Any]:
+def override_entry(place: Place, override: Override) -> OverrideEntry:
     """Return an override as an object for JSON; `role` is None if it is for a whole node."""
     return {
         "role": place[1],
@@ -99,51 +115,50 @@ def override_entry(place: Place, override: Override) -> dict[str, Any]:
     }
 
 
-def nodes(view: View) -> Iterator[dict[str, Any]]:
+def nodes(view: View) -> Iterator[NodeEntry]:
     """Yield an entry for each address that a host uses, with its node and role."""
-    answered, (full, held_out) = in_rotation(view), exceptions(view)
-    for use in uses(view.config):
-        yield {
-            **node_entry(view, use),
-            "in_rotation": use in answered,
-            "full": use in full,
-            "flapping": is_flapping(view, use.target),
-            "held_out": {"until": held_until(view, use.target)} if use in held_out else None,
-        }
+    answered = in_rotation(view)
+    for use, condition in conditions(view).items():
+        yield node_entry(view, use, condition, is_answered=use in answered)
 
 
-def node_entry(view: View, use: TargetUse) -> dict[str, Any]:
+def node_entry(view: View, use: TargetUse, condition: Condition, *, is_answered: bool) -> NodeEntry:
     """Return the status entry of a node's address: its state, health checks and override."""
     state, assessment = view.state(use.target), view.assessment(use.target)
-    verdict, since = assessment.verdict, view.unix(state.since)
     forced = use.override(view)
-    probed = {"state": str(state.verdict), "since": since}
-    added = {
-        key: value for each in view.features for key, value in each.node_keys(use.target).items()
-    }
-    since = added.pop("since", since)
-    return {
+    is_held_out = condition is Condition.HELD_OUT
+    entry: AddressEntry = {
         "node": use.node,
         "role": use.role,
         "address": use.target.address,
         "port": use.target.settings.port,
-        "state": str(verdict if forced is None else forced[1].state),
-        "probed": probed,
+        "condition": condition,
+        "works": works(assessment, condition),
+        "state": str(assessment.verdict if forced is None else forced[1].state),
+        "probed": {"state": str(state.verdict), "since": view.unix(state.since)},
         "override": None if forced is None else override_entry(*forced),
-        "since": since if forced is None else forced[1].since,
+        "since": view.unix(state.since),
         "certificate_invalid_for": sorted(assessment.invalid_for),
         **check_entries(view, use.target),
-        **added,
+        "in_rotation": is_answered,
+        "full": condition is Condition.OVERLOADED,
+        "flapping": is_flapping(view, use.target),
+        "held_out": {"until": held_until(view, use.target)} if is_held_out else None,
     }
+    for feature in view.features:
+        entry.update(cast("AddressEntry", feature.node_keys(use.target)))
+    if forced is not None:
+        entry["since"] = forced[1].since
+    return cast("NodeEntry", entry)
 
 
-def hosts(view: View) -> Iterator[dict[str, Any]]:
+def hosts(view: View) -> Iterator[HostEntry]:
     """Yield an entry for each MX host and each address family in which it has addresses."""
     for host, selection in selections(view):
         yield _host(view, host, selection)
 
 
-def _host(view: View, host: Host, selection: Selection) -> dict[str, Any]:
+def _host(view: View, host: Host, selection: Selection) -> HostEntry:
     name = to_text(host.name)
     answered = [member.target.address for member in selection.selected]
     own = [member.target.address for member in host.considered(selection.family)]
@@ -153,11 +168,9 @@ def _host(view: View, host: Host, selection: Selection) -> dict[str, Any]:
         address: view.traffic.leads.get((name, address), 0)
         for address in dict.fromkeys((*own, *answered))
     }
-    withheld, places = view.snapshot.withheld, suffix_offsets(host.name)
-    return {
+    entry: HostEntry = {
         "host": name,
         "family": str(selection.family),
-        **({"withheld": True} if any(host.name[at:] in withheld for at in places) else {}),
         "failopen": selection.failopen,
         "degraded": selection.degraded,
         "addresses": answered,
@@ -167,3 +180,6 @@ def _host(view: View, host: Host, selection: Selection) -> dict[str, Any]:
             for address, count in leads.items()
         },
     }
+    if any(host.name[at:] in view.snapshot.withheld for at in suffix_offsets(host.name)):
+        entry["withheld"] = True
+    return entry

@@ -10,21 +10,29 @@ import time
 from collections.abc import Iterable, Iterator, Sequence
 from html import escape
 from pathlib import Path
-from typing import Any, Final
+from typing import Final
 
 from rrdns import __version__
 from rrdns.health.history import History, Place
+from rrdns.model.conditions import Condition
 from rrdns.model.targets import endpoint_text
-from rrdns.web.concerns import ADVICE, Level
-from rrdns.web.headline import Headline, headline
+from rrdns.web.causes import deciding_result
+from rrdns.web.concerns import Level
+from rrdns.web.documents import ClusterEntry, HostEntry, NodeEntry, Status
+from rrdns.web.headline import Headline, failing_hooks, headline
 from rrdns.web.history_html import LEGEND, recent_events, timeline_svg
 from rrdns.web.host_cards import breakable, cards, node_state
 from rrdns.web.html_table import html_table
-from rrdns.web.node_concerns import is_well
+from rrdns.web.node_labels import (
+    filter_label,
+    finding,
+    is_well,
+    passed_text,
+    state_tone,
+    warning_texts,
+)
 from rrdns.web.view import View
-from rrdns.web.words import age_text, checks_text, hold_text, result_text, votes_text
-
-Document = dict[str, Any]
+from rrdns.web.words import age_text, hold_end_text, votes_text
 
 MAX_ROWS: Final = 500
 # With more addresses than this, the page collapses all healthy ones. It also collapses the failing
@@ -53,7 +61,7 @@ POLICY: Final = (
 
 
 def render(
-    view: View, summary: Document, nodes: Sequence[Document], hosts: Sequence[Document]
+    view: View, summary: Status, nodes: list[NodeEntry], hosts: list[HostEntry]
 ) -> Iterator[str]:
     """Yield the page in small pieces; `summary`, `nodes` and `hosts` are from the status JSON."""
     first = headline({**summary, "nodes": nodes, "hosts": hosts}, view.unix_now)
@@ -73,7 +81,7 @@ def render(
     yield _end()
 
 
-def _facts(view: View, summary: Document) -> dict[str, str]:
+def _facts(view: View, summary: Status) -> dict[str, str]:
     cluster = summary.get("cluster")
     build = "C extension" if view.executor == "native" else "Python only"
     members = {} if cluster is None else {"cluster": _members(cluster)}
@@ -88,15 +96,16 @@ def _facts(view: View, summary: Document) -> dict[str, str]:
     }
 
 
-def _members(cluster: Document) -> str:
+def _members(cluster: ClusterEntry) -> str:
     names = ", ".join(member["name"] for member in cluster["members"]) or "none"
     return f"{cluster['name']}; members: {names}; quorum {cluster['quorum']}"
 
 
-def _begin(summary: Document, first: Headline) -> Iterator[str]:
+def _begin(summary: Status, first: Headline) -> Iterator[str]:
     title = f"{summary['name']} rrdns".strip()
     if first.level is not Level.OK:
-        title = f"({ADVICE[first.level]}) {title}"
+        title = f"({first.advice}) {title}"
+    kind = "plain" if first.level is Level.OK and not first.is_proved else first.level.name.lower()
     # Declare an empty icon, so that the browser does not request /favicon.ico.
     yield f"""<!doctype html>
 <html lang="en">
@@ -111,8 +120,8 @@ def _begin(summary: Document, first: Headline) -> Iterator[str]:
 <body>
 <main>
 <header><h1>rrdns</h1><span>{escape(summary["name"])}</span></header>
-<section class="first {first.level.name.lower()}" role="status">
-<p><b>{escape(first.flow)}.</b> <span class="advice">{ADVICE[first.level]}</span></p>
+<section class="first {kind}" role="status">
+<p><b>{escape(first.flow)}.</b> <span class="advice">{first.advice}</span></p>
 """
     if first.concerns:
         yield "<ul>"
@@ -121,7 +130,7 @@ def _begin(summary: Document, first: Headline) -> Iterator[str]:
     yield "</section>\n"
 
 
-def _nodes(entries: Sequence[Document], history: History, now: float) -> Iterator[str]:
+def _nodes(entries: Sequence[NodeEntry], history: History, now: float) -> Iterator[str]:
     troubled = [entry for entry in entries if not is_well(entry)]
     well = [entry for entry in entries if is_well(entry)]
     yield f"<h2>Nodes</h2>\n{LEGEND}"
@@ -144,7 +153,7 @@ def _nodes(entries: Sequence[Document], history: History, now: float) -> Iterato
             free_rows = max(0, -more)
 
 
-def _table(entries: Iterable[Document], history: History, now: float) -> Iterator[str]:
+def _table(entries: Iterable[NodeEntry], history: History, now: float) -> Iterator[str]:
     return html_table(_NODE_HEADERS, (_node(entry, history, now) for entry in entries), "nodes")
 
 
@@ -161,27 +170,26 @@ def _end() -> str:
 # --- banners and table cells ------------------------------------------------------------------
 
 
-def _banners(summary: Document) -> Iterator[str]:
+def _banners(summary: Status) -> Iterator[str]:
     if summary["config"]["last_error"]:
         first, _, more = summary["config"]["last_error"].partition("\n")
         count = f" (and {len(more.splitlines())} more)" if more else ""
-        in_part = summary["config"]["in_part"]
+        in_part = summary["config"].get("in_part")
         title = "Some domains were skipped" if in_part else "The last reload was refused"
-        if summary["config"]["stale"]:
+        if summary["config"].get("stale"):
             title = "Running with the last accepted configuration"
         yield _banner("", title, f"{first}{count}")
     for source in summary.get("sources", ()):
         if why := source["held_back"] or source["trouble"]:
             text = f"{why}; the last good list stays active"
             yield _banner("", f"The domains of {source['source']} are not being updated", text)
-    for error_text in summary.get("cluster", {}).get("troubles", ()):
-        yield _banner("degraded", "Cluster", error_text)
+    if cluster := summary.get("cluster"):
+        yield from (_banner("degraded", "Cluster", each) for each in cluster["troubles"])
     for concern in summary.get("concerns", ()):
         kind = "" if concern["level"] == "critical" else "degraded"
         yield _banner(kind, concern["level"].capitalize(), concern["text"])
-    for hook in summary.get("alerts", {}).get("hooks", ()):
-        if hook["trouble"]:
-            yield _banner("degraded", f"Notification by {hook['hook']} failed", hook["trouble"])
+    for hook in failing_hooks(summary):
+        yield _banner("degraded", f"Notification by {hook['hook']} failed", str(hook["trouble"]))
     for override in summary["overrides"]:
         whom = override["node"] + (f"/{override['role']}" if override["role"] else "")
         words = [override["reason"] or "no reason given"]
@@ -196,23 +204,33 @@ def _banner(kind: str, title: str, text: str) -> str:
     return f'<p class="{classes}" role="status"><b>{escape(title)}</b>: {escape(text)}</p>\n'
 
 
-def _node(entry: Document, history: History, now: float) -> Sequence[str]:
+def _node(entry: NodeEntry, history: History, now: float) -> Sequence[str]:
     place = Place(entry["node"], entry["role"], entry["address"], entry["port"])
-    rotation = "in rotation" if entry["in_rotation"] else "not in rotation"
-    if entry["held_out"]:
-        rotation = f"flapping, {hold_text(entry['held_out'], now)}"
-    elif entry["full"]:
-        rotation += ", because the other nodes are busy too"
-    if "votes" in entry:
-        rotation += f"; {votes_text(entry['votes'])}"
+    strip = timeline_svg(history.timeline(place, now))
     return (
         f'{escape(entry["node"])} <span class="soft">{escape(entry["role"])}</span>',
         _endpoint(entry["address"], entry["port"]),
-        f'{node_state(entry)} <span class="soft">{escape(rotation)}</span>',
+        _state(entry, now),
         age_text(now - entry["since"]),
-        timeline_svg(history.timeline(place, now)),
-        f"{_last(entry['last'], now)}{_checks(entry)}",
+        # The last minute stays red after an outage, so the strip ends with the present state.
+        f'<span class="now {state_tone(entry)}">{strip}</span>',
+        "<br>".join(_checks(entry, now)) + _timings(entry),
     )
+
+
+def _state(entry: NodeEntry, now: float) -> str:
+    rotation = "in rotation" if entry["in_rotation"] else "not in rotation"
+    if entry["held_out"]:
+        rotation = hold_end_text(entry["held_out"], now)
+    elif entry["condition"] is Condition.OVERLOADED:
+        rotation += ", because the other nodes are busy too"
+    if "votes" in entry:
+        rotation += f"; {votes_text(entry['votes'])}"
+    html = f'{node_state(entry)} <span class="soft">{escape(rotation)}</span>'
+    if entry["in_rotation"] or entry["condition"] is Condition.UP:
+        words, tone = filter_label(entry)
+        html += f'<br><span class="remark {tone}">{words}</span>'
+    return html
 
 
 def _endpoint(address: str, port: int) -> str:
@@ -220,22 +238,27 @@ def _endpoint(address: str, port: int) -> str:
     return f"{before}{breakable(address)}{after}"
 
 
-def _checks(entry: Document) -> str:
-    text = checks_text(entry)
-    return f'<br><span class="phases">{escape(text)}</span>' if text else ""
+def _checks(entry: NodeEntry, now: float) -> Iterator[str]:
+    """Yield the lines about an address's checks; warnings come first, or `ok` would hide them."""
+    warnings = [
+        f'<span class="remark unknown">{escape(each)}</span>' for each in warning_texts(entry)
+    ]
+    last, why = deciding_result(entry), finding(entry)
+    if last is not None:
+        why = why.followed_by(f" ({age_text(now - last['at'])}\u00a0ago)")
+    text = escape(why.with_advice(entry["node"]))
+    yield from [*warnings, text] if entry["condition"] is Condition.UP else [text, *warnings]
+    if passed := passed_text(entry):
+        yield f'<span class="phases">{escape(passed)}</span>'
 
 
-def _last(last: Document | None, now: float) -> str:
-    if last is None:
-        return '<span class="soft">not checked yet</span>'
-    age = age_text(now - last["at"])
+def _timings(entry: NodeEntry) -> str:
+    last = deciding_result(entry)
     phases = " · ".join(
-        f"{phase}\u00a0{1000 * took:.0f}\u00a0ms" for phase, took in last["seconds"].items()
+        f"{phase}\u00a0{1000 * took:.0f}\u00a0ms"
+        for phase, took in (last["seconds"] if last else {}).items()
     )
-    return (
-        f'{escape(result_text(last))} <span class="soft">({age}\u00a0ago)</span>'
-        f'<br><span class="phases">{escape(phases)}</span>'
-    )
+    return f'<span class="phases timings">{escape(phases)}</span>'
 
 
 def _clock(at: float) -> str:

@@ -10,7 +10,8 @@ from typing import Any, NamedTuple
 from rrdns.health.history import History
 from rrdns.health.state import TargetState
 from rrdns.model.assessment import UNASSESSED, Assessment, Assessments
-from rrdns.model.hosts import Host, Selection
+from rrdns.model.conditions import Condition, condition
+from rrdns.model.hosts import Choice, Host, Selection
 from rrdns.model.settings import Config
 from rrdns.model.snapshot import Snapshot
 from rrdns.model.sources import SourceState
@@ -175,28 +176,20 @@ def selections(view: View) -> Iterator[tuple[Host, Selection]]:
                 yield host, answer.selection
 
 
-class Exceptions(NamedTuple):
-    """The addresses whose presence in DNS answers does not match their health state.
-
-    - `full`: addresses that are down because they reply 421, but still count as usable.
-    - `held_out`: addresses that are up, but that flap damping keeps out of DNS.
-    """
-
-    full: frozenset[TargetUse]
-    held_out: frozenset[TargetUse]
-
-
-def exceptions(view: View) -> Exceptions:
-    """Return the overloaded addresses kept in rotation, and those held out by flap damping."""
-    full, held_out = set(), set()
+def conditions(view: View) -> dict[TargetUse, Condition]:
+    """Return the condition of each address that a host uses, in the order of `uses`."""
+    choices: dict[tuple[str, str, str, str], list[Choice]] = {}
     for _, selection in selections(view):
         for choice in selection.choices:
             member = choice.member
-            if choice.is_full:
-                full.add(TargetUse(member.node, member.role, member.target))
-            elif choice.is_held_out:
-                held_out.add(TargetUse(member.node, member.role, member.target))
-    return Exceptions(frozenset(full), frozenset(held_out))
+            use = TargetUse(member.node, member.role, member.target)
+            choices.setdefault(use.labels, []).append(choice)
+    found = {}
+    for use in uses(view.config):
+        forced = use.override(view)
+        override = None if forced is None else forced[1]
+        found[use] = condition(view.assessment(use.target), override, choices.get(use.labels, ()))
+    return found
 
 
 def held_until(view: View, target: Target) -> float | None:

@@ -2,7 +2,9 @@
 
 import time
 from collections.abc import Mapping, Sequence
-from typing import Any
+
+from rrdns.model.targets import Caution, Reason
+from rrdns.web.documents import HoldEntry, ResultEntry, SecondaryEntry, WarningEntry
 
 _UNITS = (("d", 86400), ("h", 3600), ("m", 60))
 # The names of the phases of an SMTP session, and of the entries of a node's `tested`.
@@ -19,28 +21,28 @@ STEPS = {
     "eicar": "EICAR",
 }
 # The results that read the same in every phase.
-_RESULTS = {
-    "ok": "ok",
-    "local": "this server could not send the check",
-    "rate_limited": "the checks are rate-limited",
-    "greylisted": "the checks are greylisted",
-    "agent_down": "reported down by its agent",
-    "agent_drain": "drained by its agent",
-    "command_failed": "the command check failed",
+_RESULTS: Mapping[str, str] = {
+    Reason.OK: "ok",
+    Reason.LOCAL: "this server could not send the check",
+    Reason.RATE_LIMITED: "the checks are rate-limited",
+    Reason.GREYLISTED: "the checks are greylisted",
+    Reason.AGENT_DOWN: "reported down by its agent",
+    Reason.AGENT_DRAIN: "drained by its agent",
+    Reason.COMMAND_FAILED: "the command check failed",
 }
-_TIMEOUTS = ("timeout", "stalls")
-_CONNECT_FAILURES = {
-    "timeout": "connection timed out",
-    "unreachable": "unreachable: connection refused or no route",
+_TIMEOUTS = (Reason.TIMEOUT, Reason.STALLS)
+_CONNECT_FAILURES: Mapping[str, str] = {
+    Reason.TIMEOUT: "connection timed out",
+    Reason.UNREACHABLE: "unreachable: connection refused or no route",
 }
 # What precedes a warning's text. The text of any other warning is a sentence already.
-_WARNINGS = {
-    "rate_limited": _RESULTS["rate_limited"],
-    "greylisted": _RESULTS["greylisted"],
-    "inconclusive": "a check cannot tell",
-    "slow": "the transaction check is slow",
-    "agent_unreachable": "the agent cannot be reached",
-    "command_warning": "the command check warns",
+_WARNINGS: Mapping[str, str] = {
+    Caution.RATE_LIMITED: _RESULTS[Reason.RATE_LIMITED],
+    Caution.GREYLISTED: _RESULTS[Reason.GREYLISTED],
+    Caution.INCONCLUSIVE: "a check cannot tell",
+    Caution.SLOW: "the transaction check is slow",
+    Caution.AGENT_UNREACHABLE: "the agent cannot be reached",
+    Caution.COMMAND_WARNING: "the command check warns",
 }
 
 
@@ -70,33 +72,42 @@ def left_text(seconds: float) -> str:
     return "".join(words[:2]) or "0s"
 
 
-def hold_text(held_out: Mapping[str, Any], now: float) -> str:
+def hold_end_text(held_out: HoldEntry, now: float) -> str:
     """Describe when flap damping ends for an address; `held_out` is from its status entry."""
     if (until := held_out["until"]) is None:
-        return "held out until the other name servers consider it stable"
+        return "until the other name servers consider it stable"
     clock = time.strftime("%H:%M:%S UTC", time.gmtime(until))
-    return f"held out until {clock} ({left_text(until - now)}) if no check fails"
+    return f"until {clock} ({left_text(until - now)}) if no check fails"
 
 
-def result_text(last: Mapping[str, Any]) -> str:
+def result_text(last: ResultEntry) -> str:
     """Return a check result from the status as a sentence: ``MAIL FROM deferred: 451 ...``.
 
     The subject is left out, because the sentence follows the name of one or more nodes.
     """
+    if last["result"] == Reason.INCONCLUSIVE:
+        return _with_detail(f"the {last['check']} check cannot tell", reply_text(last))
+    return reply_text(last)
+
+
+def reply_text(last: ResultEntry) -> str:
+    """Return what a check met, for a sentence that names the check already."""
     reason, reply = last["result"], " ".join(map(str, filter(None, (last["code"], last["text"]))))
-    if reason == "unfiltered":
+    if reason == Reason.UNFILTERED:
         return str(last["text"])
     if reason in _RESULTS:
         return _with_detail(_RESULTS[reason], reply)
-    if reason != "inconclusive":
-        return _smtp_text(last, reply)
-    detail = _smtp_text(last, reply) if last["phase"] else reply
-    return _with_detail(f"the {last['check']} check cannot tell", detail)
+    if reason == Reason.INCONCLUSIVE and not last["phase"]:
+        return reply
+    text = _smtp_text(last, reply)
+    return (
+        f"its milter (the filter) is probably not running: {text}" if last["dead_milter"] else text
+    )
 
 
-def _smtp_text(last: Mapping[str, Any], reply: str) -> str:
+def _smtp_text(last: ResultEntry, reply: str) -> str:
     """Describe where and how an SMTP session failed."""
-    reason, phase, code = last["result"], last["phase"], last["code"] or 0
+    reason, phase, code = last["result"], last["phase"] or "", last["code"] or 0
     step = STEPS.get(phase, phase)
     if phase == "connect":
         words = _CONNECT_FAILURES.get(reason, "connection failed")
@@ -106,10 +117,10 @@ def _smtp_text(last: Mapping[str, Any], reply: str) -> str:
         words = "sent no greeting in time" if phase == "banner" else f"no reply to {step} in time"
     elif not reply:
         words = "sent no greeting" if phase == "banner" else f"no reply to {step}"
-        words += "" if reason == "inconclusive" else ", and closed the connection"
-    elif reason == "tls" and code == 250:
+        words += "" if reason == Reason.INCONCLUSIVE else ", and closed the connection"
+    elif reason == Reason.TLS and code == 250:
         return "STARTTLS is not offered"
-    elif reason == "protocol" or code < 400:
+    elif reason == Reason.PROTOCOL or code < 400:
         words = "sent an invalid greeting" if phase == "banner" else f"invalid reply to {step}"
     elif phase == "banner":
         return f"greeted with {reply}"
@@ -125,48 +136,12 @@ def _with_detail(words: str, detail: str | None) -> str:
     return f"{words}: {detail}" if detail else words
 
 
-def warning_text(warning: Mapping[str, str], last: Mapping[str, Any] | None = None) -> str:
+def warning_text(warning: WarningEntry, last: ResultEntry | None = None) -> str:
     """Return a warning from the status as a sentence; `last` is the result that it came with."""
     if last and last["result"] == warning["warning"]:
         return result_text(last)
     words = _WARNINGS.get(warning["warning"])
     return _with_detail(words, warning["text"]) if words else warning["text"]
-
-
-def warnings_of(node: Mapping[str, Any]) -> dict[tuple[str, str], str]:
-    """Return the sentence for each warning of a node's status entry, by check and warning code."""
-    # Servers of earlier releases send neither "warnings" nor "checks".
-    return {
-        (each["check"], each["warning"]): warning_text(each, node["checks"][each["check"]]["last"])
-        for each in node.get("warnings", ())
-    }
-
-
-def pending_text(node: Mapping[str, Any]) -> str:
-    """Name the checks that an address must pass before it returns to DNS; "" if there are none."""
-    checks = node.get("pending")
-    return f"waiting to pass the {' and the '.join(checks)} check" if checks else ""
-
-
-def state_reason(node: Mapping[str, Any]) -> str:
-    """Return why an address does not count as healthy; "" if its status entry shows no cause."""
-    last, failed = node["last"], node.get("failed")
-    if node["state"] == "down" and not failed and node.get("votes") and not node["override"]:
-        return f"the cluster voted it down ({votes_text(node['votes'])})"
-    if last and last["result"] != "ok":
-        return result_text(last)
-    return "recovering: the last check passed" if last and failed else pending_text(node)
-
-
-def checks_text(node: Mapping[str, Any]) -> str:
-    """Describe what an address waits for, its warnings, and what was tested; "" if nothing.
-
-    The tested steps are listed only for a node that has other checks besides the fast one.
-    """
-    words = [pending_text(node), *(f"warning: {text}" for text in warnings_of(node).values())]
-    if node.get("tested") and node["checks"].keys() - {"fast"}:
-        words.append(tested_text(node["tested"]))
-    return "; ".join(filter(None, words))
 
 
 def tested_text(steps: Sequence[str]) -> str:
@@ -186,7 +161,7 @@ def votes_text(votes: Mapping[str, str], members: int = 0) -> str:
     return "; ".join(f"{', '.join(names)} {vote}" for vote, names in groups if names) or "no votes"
 
 
-def standing(entry: Mapping[str, Any]) -> str:
+def standing(entry: SecondaryEntry) -> str:
     """Describe whether a secondary is up to date."""
     behind = entry["behind"]
     if not behind and entry.get("refuses"):
@@ -194,7 +169,7 @@ def standing(entry: Mapping[str, Any]) -> str:
     return f"behind in {behind:,} zone{'' if behind == 1 else 's'}" if behind else "up to date"
 
 
-def last_transfer(entry: Mapping[str, Any], now: float) -> str:
+def last_transfer(entry: SecondaryEntry, now: float) -> str:
     """Describe a secondary's last zone transfer."""
     transfer = entry["last_transfer"]
     if transfer is None:
@@ -202,7 +177,7 @@ def last_transfer(entry: Mapping[str, Any], now: float) -> str:
     return f"{transfer['zone']} serial {transfer['serial']}, {age_text(now - transfer['at'])} ago"
 
 
-def last_notify(entry: Mapping[str, Any], now: float) -> str:
+def last_notify(entry: SecondaryEntry, now: float) -> str:
     """Describe the result of the last NOTIFY to a secondary."""
     notify = entry["last_notify"]
     return "none" if notify is None else f"{notify['result']}, {age_text(now - notify['at'])} ago"

@@ -47,7 +47,9 @@ add table inet outgoing
 add chain inet outgoing output { type filter hook output priority 0; policy accept; }
 add rule inet outgoing output tcp dport 25 ip daddr 10.25.0.0/24 drop
 """
-FLOW = "Mail flows: 2 of 3 nodes up, tested up to RCPT TO; filtering is not tested"
+FLOW = (
+    "Mail flows: 2 of 3 nodes up, tested up to RCPT TO for postmaster only; filtering is not tested"
+)
 
 
 def test_a_failed_node_and_a_blind_server_alert_once_each(tmp_path: Path) -> None:
@@ -91,7 +93,7 @@ def test_a_failed_node_and_a_blind_server_alert_once_each(tmp_path: Path) -> Non
             filters["filter2"].kill()
             mail = nth_mail(1)
             assert mail["To"] == RECIPIENT
-            assert mail["Subject"] == (f"ns1: filter2/primary (10.25.0.2) takes no mail. {FLOW}")
+            assert mail["Subject"] == (f"ns1: filter2 (10.25.0.2) takes no mail. {FLOW}")
             assert "why: unreachable: connection refused or no route" in mail.get_content()
             code, line = check()
             assert (code, f"{FLOW}; filter2 is down since" in line) == (

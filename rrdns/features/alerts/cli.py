@@ -7,6 +7,7 @@ import click
 
 from rrdns.cli import client
 from rrdns.cli.options import EXIT_REFUSED, config_option, json_option, print_json
+from rrdns.web.documents import AlertsEntry
 
 
 @click.command()
@@ -28,8 +29,9 @@ def alerts(path: str, test: bool, as_json: bool) -> None:
         document = client.change(server, "POST", "/api/v1/alerts/test")
         troubles = document["hooks"]
     else:
-        document = client.fetch_status(server).get("alerts", {"active": [], "hooks": []})
-        troubles = {hook["hook"]: hook["trouble"] for hook in document["hooks"]}
+        state = client.fetch_status(server).get("alerts", AlertsEntry(active=[], hooks=[]))
+        document = dict(state)
+        troubles = {hook["hook"]: hook["trouble"] for hook in state["hooks"]}
     is_ok = bool(troubles) and not any(troubles.values())
     if as_json:
         print_json({**document, "ok": is_ok})
@@ -37,14 +39,14 @@ def alerts(path: str, test: bool, as_json: bool) -> None:
         for hook, error_text in troubles.items():
             click.echo(f"{hook}: {error_text or 'sent'}")
     else:
-        _show(document)
+        _show(state)
     if not troubles:
         click.echo("no notification channel is configured under `alerts`", err=True)
     if not is_ok:
         sys.exit(EXIT_REFUSED)
 
 
-def _show(document: dict[str, list[dict[str, object]]]) -> None:
+def _show(document: AlertsEntry) -> None:
     """Print active alerts and channel states."""
     for alert in document["active"]:
         click.echo(f"{alert['summary']}, since {_time(alert['since'])}")
@@ -56,5 +58,5 @@ def _show(document: dict[str, list[dict[str, object]]]) -> None:
         click.echo(f"{hook['hook']}: {error_text or is_fine}")
 
 
-def _time(at: object) -> str:
-    return time.strftime("%Y-%m-%d %H:%M UTC", time.gmtime(float(str(at))))
+def _time(at: float) -> str:
+    return time.strftime("%Y-%m-%d %H:%M UTC", time.gmtime(at))

@@ -16,12 +16,11 @@ from rrdns.features.alerts.lifecycle import Alert
 from rrdns.features.alerts.model import Key, with_instance
 from rrdns.features.alerts.outage import ADVICE, OUTAGE_RULES, RUNBOOK, down_nodes
 from rrdns.features.alerts.promql import Condition, EvaluationInput, History, Selector, seconds_of
-from rrdns.features.alerts.reasons import DRAINED, Reasons
+from rrdns.features.alerts.reasons import Reasons
 from rrdns.features.alerts.rules import RULES, Rule
 from rrdns.features.alerts.runbooks import runbook_line
 from rrdns.features.alerts.templates import written
-from rrdns.web.flow import is_alarming
-from rrdns.web.headline import headline
+from rrdns.web.headline import Headline, headline
 from rrdns.web.metric_family import Scrape
 from rrdns.web.metrics import families
 from rrdns.web.status import status
@@ -38,6 +37,9 @@ _MAX_UNSURE_SECONDS: Final = 600.0
 _FIRST_SECONDS: Final = 30.0
 # This metric is 1 for a node until its first health check after startup has a result.
 _UNCHECKED: Final = "rrdns_node_unchecked"
+# The values of the annotations `mail_state` and `ended_by`.
+_DISRUPTED: Final = "disrupted"
+_DRAIN: Final = "drain"
 _MAX_ALERTS: Final = 100
 _MAX_PARAGRAPHS: Final = 10
 _MAX_NODES: Final = 100
@@ -173,7 +175,7 @@ class Conditions:
         been `resolved` are listed first.
         """
         document = status(view)
-        flow = headline(document, view.unix_now).flow
+        summary = headline(document, view.unix_now)
         entries: list[Document] = []
         for alerts, over in ((resolved, True), (firing, False)):
             reasons = Reasons(document, over=over)
@@ -181,14 +183,14 @@ class Conditions:
             # group does not list only resolved alerts.
             capacity = _MAX_ALERTS - len(entries) - (over and bool(firing))
             entries += [
-                self._entry(each, reasons, flow, view.unix_now, over=over)
+                self._entry(each, reasons, summary, view.unix_now, over=over)
                 for each in sorted(alerts, key=self._urgency)[:capacity]
             ]
         labels = _common([each["labels"] for each in entries])
         # Receivers match a resolution to its incident by the group's key, so that must not change.
         instance = (*resolved, *firing)[0].sent_as or view.name
         outage: Document = {}
-        is_outage = not resolved and is_alarming(flow) and any(map(_is_about_outage, entries))
+        is_outage = not resolved and summary.is_alarming and any(map(_is_about_outage, entries))
         if is_outage and (nodes := down_nodes(document["nodes"])):
             lines = [_cut(line, _ANNOTATION_CHARACTERS) for line in nodes[:_MAX_NODES]]
             outage = {"outage": {"nodes": lines, "truncatedNodes": len(nodes) - len(lines)}}
@@ -212,7 +214,7 @@ class Conditions:
         return rule is None or rule.severity != "page", alert.key[0], sorted(alert.key[1])
 
     def _entry(
-        self, alert: Alert, reasons: Reasons, flow: str, now: float, *, over: bool
+        self, alert: Alert, reasons: Reasons, summary: Headline, now: float, *, over: bool
     ) -> Document:
         name, labels = alert.key
         rule = self._rules.get(name)
@@ -225,6 +227,11 @@ class Conditions:
             }
         if why := reasons.of(name, dict(labels)):
             annotations["reason"] = why
+        annotations["mail"] = summary.flow
+        if summary.is_alarming:
+            annotations["mail_state"] = _DISRUPTED
+        if over and reasons.is_drained(dict(labels)):
+            annotations["ended_by"] = _DRAIN
         severity = {} if rule is None else {"severity": rule.severity}
         shown = {"alertname": name, **dict(sorted(labels)), **severity}
         # Like the group key, the fingerprint must stay the same when the server is renamed.
@@ -234,8 +241,7 @@ class Conditions:
             "status": "resolved" if over else "firing",
             "labels": shown,
             "annotations": {
-                key: _cut(text, _ANNOTATION_CHARACTERS)
-                for key, text in {**annotations, "mail": flow}.items()
+                key: _cut(text, _ANNOTATION_CHARACTERS) for key, text in annotations.items()
             },
             "startsAt": _stamp(alert.began),
             "endsAt": _stamp(now - alert.away_seconds) if over else _NO_END,
@@ -321,10 +327,11 @@ def _about_alerts(message: Mapping[str, Any]) -> tuple[str, list[str]]:
     if count > 1 and not (is_partial and len(news) == len(alerts)):
         summary += f", and {count - 1} more"
     # Put the most important part first: a phone shows only the start of the subject.
-    is_drained = all(each["annotations"].get("reason", "").startswith(DRAINED) for each in news)
+    is_drained = all(each["annotations"].get("ended_by") == _DRAIN for each in news)
     resolved = "resolved by a drain" if is_drained else "resolved"
     words = [f"{resolved}: {summary}" if over else summary, flow]
-    subject = ". ".join(words if over or not is_alarming(flow) else reversed(words))
+    is_disrupted = first["annotations"].get("mail_state") == _DISRUPTED
+    subject = ". ".join(reversed(words) if is_disrupted and not over else words)
     paragraphs = _paragraphs(alerts, message["truncatedAlerts"], is_partial=is_partial)
     return subject, [one_line(f"{flow}."), "", *paragraphs]
 

@@ -3,10 +3,12 @@
 Such an outage raises one alert for every address, and two for every host.
 """
 
-from collections.abc import Iterable, Mapping
-from typing import Any, Final
+from collections.abc import Iterable
+from typing import Final
 
-from rrdns.web.words import state_reason
+from rrdns.model.conditions import Condition
+from rrdns.web.causes import cause
+from rrdns.web.documents import NodeEntry
 
 # The names of the alerts that a notification about a total outage replaces with one summary.
 OUTAGE_RULES: Final = frozenset({
@@ -21,13 +23,16 @@ ADVICE: Final = (
 RUNBOOK: Final = "docs/troubleshooting.md#most-or-all-nodes-are-down"
 
 
-def down_nodes(entries: Iterable[Mapping[str, Any]]) -> list[str]:
+def down_nodes(entries: Iterable[NodeEntry]) -> list[str]:
     """Return one line per node with its failure reasons, or [] if any address is not down."""
     nodes: dict[str, dict[str, list[str]]] = {}
     for entry in entries:
-        if entry["state"] != "down":
+        condition = entry["condition"]
+        if not (condition.is_drained or condition in (Condition.DOWN, Condition.OVERLOADED)):
             return []
-        reason = "drained" if entry["override"] else state_reason(entry) or "down"
+        reason = cause(entry).with_advice(entry["node"]) or "down"
+        if condition is Condition.DRAINED:
+            reason = "drained"
         nodes.setdefault(entry["node"], {}).setdefault(reason, []).append(entry["address"])
     return [
         f"{node} "

@@ -17,7 +17,8 @@ _AUDITED: Final = (
 )
 _UNCHECKED: Final = "rrdns_node_unchecked == 1"
 _ALL_UNCHECKED: Final = "min(rrdns_node_unchecked) == 1"
-_NODE: Final = "{{ $labels.node }}/{{ $labels.role }} ({{ $labels.address }})"
+_NODE: Final = "{{ $labels.node }} ({{ $labels.address }})"
+_RESET: Final = "`rrdns node reset {{ $labels.node }}`"
 _EXCEPT: Final = f"unless on ({_TARGET})"
 _SELF_DRAINED: Final = 'rrdns_check_failed{reason="agent_drain"} == 1'
 _NOT_DRAINED: Final = f"{_EXCEPT} rrdns_node_override == 1 {_EXCEPT} {_SELF_DRAINED}"
@@ -89,9 +90,9 @@ RULES: Final = (
     Rule(
         "RrdnsNodeNotFiltering", "ticket", "20s", _down_by('reason="unfiltered"'),
         _NODE + " does not filter",
-        "The node accepted a test spam or test virus that it used to reject."
+        "The node accepted a test spam or test virus that it should reject."
         " It is out of DNS unless its host is failing open. Look for a dead filter that the mail"
-        " server bypasses.",
+        f" server bypasses. If you removed a scanner on purpose, run {_RESET}.",
         "troubleshooting.md#a-node-is-down", unsure=_STILL_DOWN, shared=True,
     ),
     Rule(
@@ -106,7 +107,8 @@ RULES: Final = (
         "RrdnsNodePending", "ticket", "20s", f"{_DOWN} and on ({_TARGET}) {_UNCHECKED}",
         _NODE + " has yet to pass its checks",
         "After a drain or a reload, an address stays out of DNS until it has passed each check."
-        " `rrdns status` names the check that it is waiting for.",
+        " `rrdns status` shows the check that it is waiting for, and the reply. If the node works"
+        f" but was changed during a drain, run {_RESET}.",
         "troubleshooting.md#a-node-is-out-but-seems-healthy", shared=True,
     ),
     Rule(
@@ -132,7 +134,7 @@ RULES: Final = (
         '(rrdns_check_warning{warning="unfiltered"} == 1 or rrdns_check_failed{reason="unfiltered"}'
         f" == 1) and on ({_TARGET}) rrdns_node_in_rotation == 1 {_EXCEPT} {_FAST_CHECK_FAILED}",
         _NODE + " does not filter and still receives mail",
-        "The node accepted a test spam or test virus that it used to reject. It is in DNS because"
+        "The node accepted a test spam or test virus that it should reject. It is in DNS because"
         " of `unfiltered: alert`, an override, the cluster's vote or a host that is failing open."
         " Repair its filter, or take it out with `rrdns node down {{ $labels.node }}`.",
         "troubleshooting.md#a-check-has-a-warning", unsure=_UNCHECKED, shared=True,
@@ -150,7 +152,8 @@ RULES: Final = (
         "RrdnsNodeFlapping", "ticket", "0s", f"rrdns_node_flapping == 1 {_NOT_DRAINED}",
         _NODE + " is flapping",
         "The node keeps failing soon after it recovers. Look for a crash loop, overload or packet"
-        " loss. `rrdns status` shows whether flap damping holds it out of DNS, and until when.",
+        " loss. `rrdns status` shows whether flap damping holds it out of DNS, and until when."
+        f" After a repair, {_RESET} ends the hold.",
         "troubleshooting.md#a-node-is-down", unsure=_UNCHECKED, shared=True,
     ),
     Rule(
@@ -208,7 +211,7 @@ RULES: Final = (
     ),
     Rule(
         "RrdnsOverrideForgotten", "ticket", "24h", "rrdns_node_override == 1",
-        "{{ $labels.node }}/{{ $labels.role }} has been forced {{ $labels.state }} for a day",
+        _NODE + " has been forced {{ $labels.state }} for a day",
         "`rrdns status` shows the override and its reason; `rrdns node auto {{ $labels.node }}`"
         " clears it. An override that is set with --for 2h expires automatically.",
         "operations.md#drain-a-node", shared=True,

@@ -1,11 +1,12 @@
 """The alerts' part of the status JSON."""
 
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 from rrdns.features.alerts.lifecycle import Alert
 from rrdns.features.alerts.queue import HookState
 from rrdns.features.alerts.rules import RULES
 from rrdns.features.alerts.templates import written
+from rrdns.web.documents import AlertsEntry
 
 
 class AlertStatus(NamedTuple):
@@ -15,7 +16,7 @@ class AlertStatus(NamedTuple):
     hooks: tuple[HookState, ...]
 
 
-def document(alert_status: AlertStatus) -> dict[str, Any]:
+def document(alert_status: AlertStatus) -> AlertsEntry:
     """Return the key `alerts` of the status JSON."""
     summaries = {rule.name: rule.summary for rule in RULES}
     return {

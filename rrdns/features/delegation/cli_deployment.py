@@ -1,8 +1,7 @@
 """The checks of `rrdns doctor` beyond DNS: nodes, peers, notifications and restarts."""
 
 import asyncio
-from collections.abc import Iterator, Mapping
-from typing import Any
+from collections.abc import Iterator
 
 from rrdns.cli.probe import CheckRun, run_checks
 from rrdns.dns.client.direct import query_server
@@ -15,33 +14,51 @@ from rrdns.features.delegation.report import Code, Finding, PassedCheck, Result,
 from rrdns.features.peers.drains import is_secondary
 from rrdns.features.peers.model import PEERS
 from rrdns.features.peers.protocol import NoReplyError, PeerClient, PeerError
+from rrdns.model.conditions import Condition
 from rrdns.model.endpoints import Endpoint
 from rrdns.model.errors import Severity
 from rrdns.model.names import ROOT
 from rrdns.model.rrtypes import SOA
 from rrdns.model.settings import Config
 from rrdns.model.targets import Caution, CheckKind, Reason, Target
-from rrdns.web.check_results import result_sentence
+from rrdns.web.causes import cause
+from rrdns.web.check_results import cause_of
+from rrdns.web.documents import NodeEntry, Status
 from rrdns.web.view import uses
-
-Status = Mapping[str, Any]
 
 
 async def check_nodes(config: Config, status: Status | None) -> list[Result]:
-    """Run all health checks once for each address, as `rrdns probe` does."""
+    """Run all health checks once for each address, and add what the running server knows."""
     nodes = {use.target: use.node for use in uses(config)}
     runs = await run_checks(list(nodes), status)
-    return [
-        node_result(node, target, run)
-        for (target, node), checks in zip(nodes.items(), runs, strict=True)
-        for run in checks
-    ]
+    entries = {(one["address"], one["port"]): one for one in (status["nodes"] if status else ())}
+    results: list[Result] = []
+    for (target, node), checks in zip(nodes.items(), runs, strict=True):
+        results += (node_result(node, target, run) for run in checks)
+        entry = entries.get((target.address, target.settings.port))
+        if entry is not None and not any(run.has_failed for run in checks):
+            results += server_findings(entry)
+    return results
+
+
+def server_findings(entry: NodeEntry) -> Iterator[Finding]:
+    """Yield a finding if the running server has taken an address out for a lasting cause.
+
+    One run of the checks does not show a flap hold, an earlier failure or a cluster's vote.
+    """
+    why, node = cause(entry), entry["node"]
+    is_held = entry["condition"] in (Condition.PENDING, Condition.HELD_OUT) and why.past is not None
+    if is_held or entry["condition"] is Condition.DOWN:
+        place = f"{entry['address']} port {entry['port']}"
+        text = f"the running server does not count {place} as healthy: {why.with_advice(node)}"
+        remedy = "`rrdns status` shows its present state."
+        yield Finding(Code.NODE_CHECK_WARNING, node, text, remedy, Severity.WARNING)
 
 
 def node_result(node: str, target: Target, run: CheckRun) -> Result:
     """Return what one check of one address means for `rrdns doctor`."""
     result, port = run.result, target.settings.port
-    place, words = f"{target.address} port {port}", result_sentence(run.kind, result)
+    place, words = f"{target.address} port {port}", cause_of(run.kind, result).with_advice(node)
     name = target.settings.check if run.kind is CheckKind.FAST else run.kind
     remedy = f"`rrdns probe {node}` shows the dialogue."
     if result.reason is Reason.LOCAL:

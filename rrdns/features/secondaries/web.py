@@ -3,16 +3,14 @@
 from collections.abc import Iterator, Sequence
 from functools import partial
 from html import escape
-from typing import Any
 
 from rrdns.features.secondaries.model import SecondaryState
 from rrdns.model.endpoints import Endpoint
 from rrdns.model.names import to_text
+from rrdns.web.documents import SecondaryEntry
 from rrdns.web.feature_status import FeatureMetric, FeatureStatus
 from rrdns.web.html_table import html_table, state_html
 from rrdns.web.words import last_notify, last_transfer, standing
-
-Document = dict[str, Any]
 
 
 def status(states: Sequence[SecondaryState]) -> FeatureStatus:
@@ -23,7 +21,7 @@ def status(states: Sequence[SecondaryState]) -> FeatureStatus:
     )
 
 
-def _entries(states: Sequence[SecondaryState]) -> Iterator[Document]:
+def _entries(states: Sequence[SecondaryState]) -> Iterator[SecondaryEntry]:
     for state in states:
         notify, transfer = state.last_notify, state.last_transfer
         yield {
@@ -43,14 +41,16 @@ def _entries(states: Sequence[SecondaryState]) -> Iterator[Document]:
         }
 
 
-def _table(entries: Sequence[Document], now: float) -> Iterator[str]:
+def _table(entries: Sequence[SecondaryEntry], now: float) -> Iterator[str]:
     """Yield the table of the status page; nothing without secondaries."""
     if not entries:
         return
     rows = (
         (
             escape(str(Endpoint(entry["address"], entry["port"]))),
-            state_html("down" if entry["behind"] or entry["refuses"] else "up", standing(entry)),
+            state_html(
+                "down" if entry["behind"] or entry.get("refuses") else "up", standing(entry)
+            ),
             escape(last_transfer(entry, now)),
             escape(last_notify(entry, now)),
         )

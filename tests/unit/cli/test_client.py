@@ -75,7 +75,7 @@ def test_a_missing_permission_names_the_group(
 ) -> None:
     error = PermissionError(13, "Permission denied")
     server = client.Server("rrdns.yaml", "/nowhere/control.sock", group)
-    line = client.why_unreachable(server, error)
+    line = str(client.unreachable(server, error))
     assert line.startswith("no permission to use /nowhere/control.sock: run this as a member of ")
     assert (group or "its group") in line
 

@@ -50,7 +50,7 @@ def test_a_filter_is_down() -> None:
         (
             lambda: {"nodes": []},
             3,
-            "RRDNS UNKNOWN - cannot parse the server's status: KeyError('hosts')",
+            "RRDNS UNKNOWN - cannot parse the server's status: KeyError('ready')",
         ),
     ],
 )

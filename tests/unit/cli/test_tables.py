@@ -9,6 +9,7 @@ from rich.console import Console
 
 from rrdns.cli.columns import plain_table
 from rrdns.cli.tables import console, render, show
+from rrdns.web.received_status import read_status
 
 NOW = 1_764_000_100.0
 
@@ -57,7 +58,7 @@ def _text(
         "hosts": hosts,
     } | changes
     out = io.StringIO()
-    Console(file=out, width=width).print(render(document, NOW))
+    Console(file=out, width=width).print(render(read_status(document), NOW))
     return out.getvalue()
 
 
@@ -197,7 +198,7 @@ def test_a_screen_lists_unhealthy_nodes_first_and_counts_the_rest() -> None:
     document["nodes"][4000] |= {"state": "down", "in_rotation": False}
     document["nodes"][4500]["override"] = {"role": None}
     out = io.StringIO()
-    Console(file=out, width=120).print(render(document, NOW, height=30))
+    Console(file=out, width=120).print(render(read_status(document), NOW, height=30))
     lines = out.getvalue().splitlines()
     at = next(i for i, line in enumerate(lines) if line.startswith("NODE")) + 1
     names = [line.split()[0] for line in lines[at : at + 18]]
@@ -219,7 +220,7 @@ def test_a_screen_has_room_for_cluster_and_secondary_lines() -> None:
     secondary = {"address": "192.0.2.53", "port": 53, "behind": 0}
     document["secondaries"] = [{**secondary, "last_transfer": None, "last_notify": None}] * 3
     out = io.StringIO()
-    Console(file=out, width=120).print(render(document, NOW, height=30))
+    Console(file=out, width=120).print(render(read_status(document), NOW, height=30))
     assert "all up" in out.getvalue()
     assert len(out.getvalue().splitlines()) <= 30
 
@@ -255,10 +256,10 @@ def test_colours_are_only_for_terminals_and_can_be_disabled(
     monkeypatch.setenv("TERM", "xterm")
     monkeypatch.setenv("FORCE_COLOR", "1")
     monkeypatch.delenv("NO_COLOR", raising=False)
-    show(console(), render(_many(2), NOW))
+    show(console(), render(read_status(_many(2)), NOW))
     assert "\x1b[32m" in capsys.readouterr().out
     monkeypatch.setenv("NO_COLOR", "1")
-    show(console(), render(_many(2), NOW))
+    show(console(), render(read_status(_many(2)), NOW))
     assert not re.search(r"\x1b\[[\d;]*[34]\dm", capsys.readouterr().out)
 
 

@@ -3,7 +3,7 @@
 import pytest
 
 from rrdns.model.assessment import Assessment, Failure
-from rrdns.model.conditions import Condition, condition, condition_of
+from rrdns.model.conditions import Condition, condition, condition_of, works
 from rrdns.model.hosts import Choice, Member
 from rrdns.model.targets import Override, ProbeSettings, Target, Verdict
 
@@ -50,3 +50,18 @@ def test_the_groups_of_conditions():
     assert {each for each in Condition if each.is_out} == out
     usable = {"up", "unknown", "overloaded", "forced_up"}
     assert {each for each in Condition if each.is_usable} == usable
+
+
+@pytest.mark.parametrize(
+    ("assessment", "current", "expected"),
+    [
+        (UP, Condition.DRAINED, True),
+        (DOWN, Condition.FORCED_UP, False),
+        (DOWN, Condition.OVERLOADED, True),
+        (Assessment(), Condition.UNKNOWN, None),
+        (DOWN._replace(is_draining=True), Condition.AGENT_DRAINED, True),
+        (UNFIT._replace(is_draining=True), Condition.AGENT_DRAINED, False),
+    ],
+)
+def test_whether_an_address_works_does_not_depend_on_a_drain(assessment, current, expected):
+    assert works(assessment, current) is expected

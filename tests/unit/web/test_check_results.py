@@ -31,8 +31,10 @@ def test_full_nodes_have_a_metric_and_no_outage_in_the_history():
     members = [member(f"server{n}", "primary", f"192.0.2.{n}") for n in (1, 2, 3)]
     view = make_view(host("mx1.example.com.", *members))
     full = Assessment(Verdict.DOWN, frozenset({Failure.DEFERS}), is_full=True, was_busy=True)
-    snapshot = make_snapshot(view.config, {each.target.key: full for each in members})
-    assert list(samples(replace(view, snapshot=snapshot), "rrdns_node_full").values()) == [1, 1, 1]
+    assessments = {each.target.key: full for each in members}
+    snapshot = make_snapshot(view.config, assessments)
+    view = replace(view, snapshot=snapshot, assessments=assessments)
+    assert list(samples(view, "rrdns_node_full").values()) == [1, 1, 1]
     recorder = HistoryRecorder(str)
     recorder.record(snapshot, UNIX_NOW)
     assert [event for event in recorder.history().events if event.subject.place] == []

@@ -2,11 +2,13 @@
 
 import pytest
 
-from rrdns.web.flow import flow_text
+from rrdns.web.flow import flow
+from rrdns.web.received_status import read_node
 
 EHLO = ["tcp", "banner", "ehlo"]
 MAIL = [*EHLO, "mail"]
 GTUBE = [*MAIL, "rcpt", "control", "gtube"]
+DRAIN = {"result": "agent_drain"}
 OVERRIDE = {"reason": ""}
 
 
@@ -21,9 +23,8 @@ def node(number, state="up", result="ok", **changes):
 
 def unfiltered(number, **changes):
     failure = {"result": "unfiltered"}
-    return (
-        node(number, "down", "unfiltered", checks={"transaction": {"failure": failure}}) | changes
-    )
+    checks = {"transaction": {"last": failure, "failure": failure}}
+    return node(number, "down", "unfiltered", checks=checks) | changes
 
 
 def drained(number, **changes):
@@ -39,10 +40,15 @@ def drained(number, **changes):
          "Mail flows: 1 of 1 node up, filtering tested with GTUBE and EICAR"),
         ([node(1), node(2, tested=EHLO)],
          "2 of 2 nodes up, tested up to EHLO; whether they accept mail is not tested"),
+        ([node(1, tested=[*MAIL, "rcpt"], has_recipient=True)],
+         "Mail flows: 1 of 1 node up, tested up to RCPT TO; filtering is not tested"),
+        ([node(1, tested=[*MAIL, "rcpt"], has_recipient=False)],
+         "Mail flows: 1 of 1 node up, tested up to RCPT TO for postmaster only; filtering is not"
+         " tested"),
         ([node(1, tested=[])], "1 of 1 node up, but not verified by an SMTP check"),
         ([drained(1), drained(2)],
          "Mail flows, but only through drained nodes: no other node is left"),
-        ([node(1, "down", "agent_drain")],
+        ([node(1, "down", "agent_drain", checks={"agent": {"state": "down", "last": DRAIN}})],
          "Mail flows, but only through drained nodes: no other node is left"),
         ([drained(1, in_rotation=False), node(2, "down", "busy")],
          "Mail does not flow: every node in the answers is down, and the others are drained"),
@@ -75,4 +81,6 @@ def drained(number, **changes):
     ],
 )  # fmt: skip
 def test_the_flow_of_mail(entries, text):
-    assert flow_text(entries) == text
+    line = flow([read_node(each) for each in entries])
+    assert line.text == text
+    assert line.is_alarming != text.startswith(("Mail flows", "1 of", "2 of"))

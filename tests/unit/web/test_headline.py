@@ -5,12 +5,23 @@ from typing import Any
 import pytest
 
 from rrdns.model.targets import Caution
+from rrdns.web import headline as module
 from rrdns.web.concerns import Level
-from rrdns.web.headline import headline, others
+from rrdns.web.received_status import read_status
 
 NOW = 1_764_000_000.0  # 2025-11-24 16:00 UTC
 OK, WARNING, CRITICAL = Level
+DEPTH = ", tested up to MAIL FROM; filtering is not tested"
 WELL: dict[str, Any] = {"config": {"last_error": None}}
+
+
+def headline(document, now):
+    """The documents of these tests leave out what they do not need, as earlier releases did."""
+    return module.headline(read_status(document), now)
+
+
+def others(document):
+    return module.others(read_status(document))
 
 
 def last(result: str, phase: str, text: str = "", code: int | None = None) -> dict[str, Any]:
@@ -27,7 +38,9 @@ FULL = last("busy", "banner", "4.3.2 full", 421)
 def node(number: int, state: str = "up", **changes: Any) -> dict[str, Any]:
     return {
         "node": f"filter{number}", "role": "primary", "address": f"192.0.2.{number}",
-        "state": state, "since": NOW - 600, "override": None, "last": None, **changes,
+        "state": state, "since": NOW - 600, "override": None, "last": None,
+        "tested": ["mail"] if state == "up" else [],
+        **({} if "last" in changes else {"checks": {}}), **changes,
     }  # fmt: skip
 
 
@@ -53,7 +66,7 @@ def order(reason: str = "") -> dict[str, Any]:
         ),
         (
             [node(1), node(2, "down", since=NOW - 2 * 86400), node(3, "down")],
-            "Mail flows: 1 of 3 nodes up",
+            "Mail flows, but is at risk: 1 of 3 nodes up",
             [
                 (CRITICAL, "most nodes have failed: 2 of 3"),
                 (WARNING, "filter3 is down since 15:50 UTC (10m)"),
@@ -74,7 +87,7 @@ def order(reason: str = "") -> dict[str, Any]:
         (
             [node(1), node(2, last=UNFIT, in_rotation=False)],
             "Mail flows: 1 of 2 nodes up",
-            [(WARNING, "filter2 is not in rotation: TLS failed: fits no TLSA record of mx1")],
+            [(WARNING, "filter2 has no valid certificate: TLS failed: fits no TLSA record of mx1")],
         ),
         (
             [
@@ -86,7 +99,7 @@ def order(reason: str = "") -> dict[str, Any]:
                 (
                     WARNING,
                     "2 addresses are down on nodes that are otherwise up:"
-                    " filter1/primary 192.0.2.1, filter2/primary 192.0.2.2",
+                    " filter1 192.0.2.1, filter2 192.0.2.2: connection timed out",
                 ),
                 (
                     WARNING,
@@ -119,7 +132,7 @@ def order(reason: str = "") -> dict[str, Any]:
         ),
         (
             [node(0), *(node(n, "down", since=NOW - 60 * n) for n in range(1, 6))],
-            "Mail flows: 1 of 6 nodes up",
+            "Mail flows, but is at risk: 1 of 6 nodes up",
             [
                 (CRITICAL, "most nodes have failed: 5 of 6"),
                 (WARNING, "filter1 is down since 15:59 UTC (1m)"),
@@ -146,8 +159,7 @@ def order(reason: str = "") -> dict[str, Any]:
             [
                 (
                     WARNING,
-                    "one address is down on nodes that are otherwise up: filter1/secondary"
-                    " 192.0.2.9",
+                    "one address is down on nodes that are otherwise up: filter1 192.0.2.9",
                 )
             ],
         ),
@@ -188,7 +200,7 @@ def test_the_headline_shows_mail_flow_and_problems(
     nodes: list[dict[str, Any]], flow: str, concerns: list[tuple[Level, str]]
 ) -> None:
     line = headline({"nodes": nodes, "hosts": [], **WELL}, NOW)
-    assert (line.flow, list(map(tuple, line.concerns))) == (flow, concerns)
+    assert (line.flow.removesuffix(DEPTH), list(map(tuple, line.concerns))) == (flow, concerns)
     assert line.level is max((level for level, _ in concerns), default=OK)
 
 
@@ -314,13 +326,13 @@ def test_full_and_flapping_nodes_are_named():
         *(node(number, flapping=True, held_out=None) for number in (4, 5)),
     ]
     line = headline({"nodes": nodes, "hosts": [], **WELL}, NOW)
-    assert line.flow == "Mail flows: 3 of 5 nodes up"
+    assert line.flow.startswith("Mail flows: 3 of 5 nodes up,")
     assert [each.text for each in line.concerns] == [
         "overloaded (421), but kept in rotation because the other nodes are busy too: filter1",
-        "filter2 is flapping, and held out until 16:01:30 UTC (1m30s) if no check fails; `rrdns"
-        " node up filter2` puts it back now",
+        "filter2 is flapping, and held out until 16:01:30 UTC (1m30s) if no check fails; if the"
+        " node works, run `rrdns node reset filter2`",
         "filter3 is flapping, and held out until the other name servers consider it stable;"
-        " `rrdns node up filter3` puts it back now",
+        " if the node works, run `rrdns node reset filter3`",
         "filter4 is flapping",
         "4 nodes in total are flapping",
     ]
@@ -343,7 +355,7 @@ def test_the_servers_own_faults_come_first_and_once() -> None:
     ]
     # In a cluster, mail flow is known even if this server cannot run checks, because its peers can.
     line = headline({**document, "cluster": {}}, NOW)
-    assert line.flow == "Mail flows: 1 of 1 node up"
+    assert line.flow == "Mail flows, but is at risk: 1 of 1 node up"
 
 
 def test_the_peers_view_of_nodes_that_cannot_be_checked_here() -> None:
@@ -372,9 +384,9 @@ def test_the_peers_view_of_nodes_that_cannot_be_checked_here() -> None:
         " its answers",
     ]
     # In a cluster, the peers' votes decide the state of a node that this server cannot check.
-    voted = [node(1, "down", last=BLOCKED, votes={"ns2": "down"}), node(2, last=BLOCKED)]
+    voted = [node(1, "down", last=BLOCKED, failed=[], votes={"ns2": "down"}), node(2, last=BLOCKED)]
     line = headline({"nodes": voted, "hosts": [], **WELL, "blind": True, "cluster": {}}, NOW)
-    assert line.flow == "Mail flows: 1 of 2 nodes up"
+    assert line.flow == "Mail flows, but is at risk: 1 of 2 nodes up"
     assert line.concerns[-1].text == (
         "filter1 is down since 15:50 UTC (10m): the cluster voted it down (ns2 down)"
     )
@@ -399,7 +411,7 @@ def test_mail_does_not_flow_where_no_name_of_the_mx_is_answered() -> None:
     line = headline({"nodes": [node(1)], "hosts": hosts, **WELL}, NOW)
     assert line.flow == "Mail does not flow: the MX host names are not being served"
     line = headline({"nodes": [node(1)], "hosts": [*hosts, host(3)], **WELL}, NOW)
-    assert line.flow == "Mail flows: 1 of 1 node up"
+    assert line.flow == f"Mail flows: 1 of 1 node up{DEPTH}"
 
 
 def test_other_concerns_in_a_status() -> None:

@@ -3,6 +3,7 @@
 import re
 
 from rrdns.web.host_cards import breakable, cards
+from rrdns.web.received_status import read_node
 
 
 def host(addresses, family="ipv4", left_out=(), failopen=False):
@@ -19,7 +20,7 @@ def text(hosts, down=()):
         for host in hosts
         for each in host["leads"]
     ]
-    (card,) = cards(hosts, nodes)
+    (card,) = cards(hosts, [read_node(each) for each in nodes])
     return " ".join(re.sub("<.*?>", " ", card.replace("<wbr>", "")).split())
 
 

@@ -5,6 +5,7 @@ from typing import Any
 import pytest
 
 from rrdns.web.node_concerns import filters
+from rrdns.web.received_status import read_node
 
 UP: dict[str, Any] = {"state": "up", "in_rotation": True, "last": None}
 DOWN = {**UP, "state": "down", "in_rotation": False}
@@ -20,6 +21,6 @@ def test_it_is_down_if_none_of_its_addresses_takes_mail(
     entries: list[dict[str, Any]], is_down: bool
 ) -> None:
     nodes = [{"node": "filter1", **each} for each in entries]
-    first, second = filters([*nodes, {"node": "filter2", **UP}])
+    first, second = filters(map(read_node, [*nodes, {"node": "filter2", **UP}]))
     assert (first.name, len(first.entries), first.is_down) == ("filter1", len(entries), is_down)
     assert (second.name, second.is_down) == ("filter2", False)

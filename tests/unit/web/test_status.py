@@ -28,8 +28,15 @@ def test_the_status_of_a_cluster_is_the_designs_json() -> None:
         "fast": {"state": "down", "last": down["last"], "failure": down["last"]}
     }
     assert (up["pending"], up["accepted_before"], up["checks"]["fast"]["failure"]) == ([], [], None)
+    conditions = [(node["condition"], node["works"]) for node in document["nodes"]]
+    assert conditions == [("up", True), *[("down", False)] * 2, ("up", True), ("unknown", None)]
     for node in document["nodes"]:
         for key in (
+            "condition",
+            "works",
+            "filtering",
+            "has_recipient",
+            "owed",
             "checks",
             "failed",
             "pending",
@@ -39,7 +46,8 @@ def test_the_status_of_a_cluster_is_the_designs_json() -> None:
             "warnings",
         ):
             del node[key]
-        (node["last"] or {}).pop("check", None)
+        for key in ("check", "cannot_tell", "by_memory", "dead_milter"):
+            (node["last"] or {}).pop(key, None)
     assert document == {
         "name": "",
         "version": __version__,

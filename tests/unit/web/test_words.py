@@ -4,11 +4,11 @@ from itertools import product
 
 import pytest
 
-from rrdns.model.targets import Caution, Reason
+from rrdns.model.targets import Caution, ProbeResult, Reason
 from rrdns.smtp.steps import PHASES
+from rrdns.web.check_results import result_entry
 from rrdns.web.words import (
     age_text,
-    checks_text,
     last_notify,
     last_transfer,
     left_text,
@@ -35,7 +35,7 @@ def test_durations(seconds: float, age: str, left: str) -> None:
 
 
 def result(reason, phase=None, code=None, text=None, check="fast"):
-    return {"check": check, "result": reason, "phase": phase, "code": code, "text": text}
+    return result_entry(check, ProbeResult(Reason(reason), phase, code, text))
 
 
 @pytest.mark.parametrize(
@@ -50,6 +50,9 @@ def result(reason, phase=None, code=None, text=None, check="fast"):
         (result("timeout", "tls"), "TLS handshake timed out"),
         (result("stalls", "message"), "no reply to the test message in time"),
         (result("busy", "banner", 421, "4.3.2 full"), "greeted with 421 4.3.2 full"),
+        (result("busy", "banner", 421, "mx Service unavailable - try again later"),
+         "its milter (the filter) is probably not running: greeted with 421 mx Service unavailable"
+         " - try again later"),
         (result("rejected", "ehlo", 501, "bad name"), "EHLO rejected: 501 bad name"),
         (result("refuses_mail", "mail", 451, "4.7.1 No"), "MAIL FROM deferred: 451 4.7.1 No"),
         (result("refuses_mail", "rcpt", 550, ""), "RCPT TO rejected: 550"),
@@ -87,25 +90,6 @@ def test_no_result_or_warning_shows_its_code():
         assert f" in {phase}" not in sentence
     for caution in Caution:
         assert "_" not in warning_text({"check": "agent", "warning": caution, "text": "text"})
-
-
-def test_the_checks_of_an_address():
-    greylisted = result("greylisted", "rcpt", 450, "Wait", "transaction")
-    node = {
-        "checks": {"transaction": {"last": greylisted}, "agent": {"last": result("inconclusive")}},
-        "pending": ["agent"],
-        "tested": ["tcp", "banner", "ehlo"],
-        "warnings": [
-            {"check": "transaction", "warning": "greylisted", "text": "greylisted in rcpt 450"},
-            {"check": "agent", "warning": "agent_unreachable", "text": "port 2599: refused"},
-        ],
-    }
-    assert checks_text(node).split("; ") == [
-        "waiting to pass the agent check",
-        "warning: the checks are greylisted: 450 Wait",
-        "warning: the agent cannot be reached: port 2599: refused",
-        "passed EHLO",
-    ]
 
 
 def test_how_servers_vote() -> None:

@@ -32,7 +32,7 @@ def test_a_message_has_the_format_of_alertmanager() -> None:
         "node": "server2", "role": "primary", "address": "192.0.2.21", "port": "25",
     }  # fmt: skip
     annotations = {
-        "summary": "server2/primary (192.0.2.21) takes no mail",
+        "summary": "server2 (192.0.2.21) takes no mail",
         "description": "The fast health check from ns1 fails, or its cluster voted the address"
         " down. The address is out of DNS unless its host is failing open. `rrdns probe server2`"
         " shows the SMTP dialogue.",
@@ -68,14 +68,12 @@ def test_a_mail_says_when_which_why_and_whether_mail_flows() -> None:
     one = down(conditions)
     subject, text = mail(conditions.message(view, [one], "1"))
     flow = "2 of 3 nodes up, tested up to EHLO; whether they accept mail is not tested"
-    assert subject == f"ns1: server2/primary (192.0.2.21) takes no mail. {flow}"
-    assert text.startswith(f"{flow}.\n\nserver2/primary (192.0.2.21) takes no mail\n")
+    assert subject == f"ns1: server2 (192.0.2.21) takes no mail. {flow}"
+    assert text.startswith(f"{flow}.\n\nserver2 (192.0.2.21) takes no mail\n")
     assert "  since 2025-11-24 15:59:00 UTC\n  why: sent no greeting in time\n" in text
     over = conditions.message(view, [], "1", [replace(one, away_seconds=30), one])
     subject, text = mail(over)
-    assert subject.startswith(
-        "ns1: resolved: server2/primary (192.0.2.21) takes no mail, and 1 more."
-    )
+    assert subject.startswith("ns1: resolved: server2 (192.0.2.21) takes no mail, and 1 more.")
     assert "  since 2025-11-24 15:59:00 UTC, until 2025-11-24 15:59:30 UTC\n" in text
 
 
@@ -177,7 +175,7 @@ def test_chat_text_has_no_mentions() -> None:
         "550 <!here> & @channel, a@b.example _@ops x@everyone" + 9000 * "x"
     )
     chat_text = chat(message)
-    assert chat_text["text"].startswith("ns1: server2/primary (192.0.2.21) takes no mail")
+    assert chat_text["text"].startswith("ns1: server2 (192.0.2.21) takes no mail")
     assert "550 &lt;\u200b!here&gt; &amp; @\u200bchannel, a@b.example" in chat_text["text"]
     assert "550 <\u200b!here> & @\u200bchannel, a@b.example" in chat_text["content"]
     assert "_@\u200bops x@\u200beveryone" in chat_text["content"]
@@ -192,8 +190,8 @@ def dead(*nodes):
 def test_a_partial_recovery_lists_resolved_and_firing_alerts() -> None:
     message = Conditions().message(make_view(), dead("two", "three"), "1", dead("one"))
     subject, text = mail(message)
-    assert subject.startswith("rrdns: resolved: one/ () takes no mail. ")
-    headings = [line.partition("/")[0] for line in text.splitlines() if "takes no mail" in line]
+    assert subject.startswith("rrdns: resolved: one () takes no mail. ")
+    headings = [line.partition(" (")[0] for line in text.splitlines() if "takes no mail" in line]
     assert headings == ["Resolved: one", "Still firing: three", "Still firing: two"]
     subject, text = mail(shortened(message))
     assert "more" not in subject
@@ -250,5 +248,15 @@ def test_an_alert_that_a_drain_has_ended_says_so() -> None:
         host("mx1.example.com.", member("server2", "primary", "192.0.2.21")), overrides=overrides
     )
     subject, text = mail(conditions.message(view, [], "1", [down(conditions)]))
-    assert ": resolved by a drain: server2/primary (192.0.2.21)" in subject
+    assert ": resolved by a drain: server2 (192.0.2.21)" in subject
     assert "\n  now: drained: new disk\n" in text
+
+
+def test_the_subject_does_not_depend_on_the_wording_of_its_parts() -> None:
+    conditions = Conditions()
+    message = conditions.message(cluster(), [down(conditions)], "1")
+    notes = message["alerts"][0]["annotations"]
+    notes |= {"summary": "Alert", "mail": "Flow"}
+    assert mail(message)[0] == "ns1: Alert. Flow"
+    notes["mail_state"] = "disrupted"
+    assert mail(message)[0] == "ns1: Flow. Alert"
