@@ -167,12 +167,12 @@ groups:
         labels: {severity: page}
         annotations:
           summary: >-
-            {{ $labels.node }} ({{ $labels.address }}) rejects a harmless test message, so real mail
-            may bounce
+            {{ $labels.node }} ({{ $labels.address }}) rejects harmless test mail, so real mail may
+            bounce
           description: >-
-            All nodes have begun to reject the control message, so none is removed from DNS. Send a
-            real message now. If it arrives, the nodes reject only the check: look at the SPF and
-            DMARC records of its sender, and at block lists.
+            The node has begun to reject the control message or postmaster. No other node accepts
+            it, so none is removed from DNS. Send a real message now. If it arrives, the nodes
+            reject only the check: look at block lists, and at its sender's SPF and DMARC records.
           runbook: docs/troubleshooting.md#a-check-has-a-warning
 
       - alert: RrdnsNodeFlapping

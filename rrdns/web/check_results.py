@@ -2,8 +2,8 @@
 
 from collections.abc import Iterator
 
+from rrdns.health.check_state import UNCHECKED
 from rrdns.health.state import TargetState
-from rrdns.model.assessment import Failure
 from rrdns.model.conditions import Condition, Filtering
 from rrdns.model.targets import (
     Caution,
@@ -12,6 +12,7 @@ from rrdns.model.targets import (
     CheckWarning,
     ProbeResult,
     ProbeSettings,
+    Reason,
     Target,
     TlsSession,
     Verdict,
@@ -62,7 +63,10 @@ def _has_recipient(settings: ProbeSettings) -> bool:
 
 def _filtering(state: TargetState, settings: ProbeSettings) -> Filtering:
     has_warning = any(warning.caution is Caution.UNFILTERED for _, warning in state.warnings)
-    has_failed = Failure.UNFILTERED in state.assessment.failures
+    check = state.checks.get(CheckKind.TRANSACTION, UNCHECKED)
+    # A node that now fails in another way passes no spam, although its dead filter is remembered.
+    latest = check.last if check.last and check.last.reason.is_failure else check.failure
+    has_failed = latest is not None and latest.reason is Reason.UNFILTERED
     if (has_warning or has_failed) and CheckKind.FAST not in state.failed:
         return Filtering.FAILED
     if settings.transaction is not None and (samples := settings.transaction.samples):

@@ -59,9 +59,10 @@ def _alarm(
             )
         count = f"{_count(unfiltered)} of {_count(returned)} nodes in DNS"
         return f"Some mail is accepted, but not filtered: the test spam or virus passes {count}"
-    warnings = {warning["warning"] for each in returned for warning in each["warnings"]}
-    if Caution.CONTROL_REJECTED in warnings:
-        return "Mail may bounce: the nodes have begun to reject a harmless test message"
+    for each in returned:
+        if any(warning["warning"] == Caution.CONTROL_REJECTED for warning in each["warnings"]):
+            what = "a harmless test message" if each["has_recipient"] else "mail for postmaster"
+            return f"Mail may bounce: the nodes have begun to reject {what}"
     if not working:
         return _without_working_nodes(entries, returned)
     ipv4 = [each for each in returned if ":" not in each["address"]]

@@ -138,7 +138,8 @@ def _with_detail(words: str, detail: str | None) -> str:
 
 def warning_text(warning: WarningEntry, last: ResultEntry | None = None) -> str:
     """Return a warning from the status as a sentence; `last` is the result that it came with."""
-    if last and last["result"] == warning["warning"]:
+    # Such a warning only repeats the result in codes, unless it compares it with the node's past.
+    if last and last["result"] == warning["warning"] and not last["by_memory"]:
         return result_text(last)
     words = _WARNINGS.get(warning["warning"])
     return _with_detail(words, warning["text"]) if words else warning["text"]

@@ -140,7 +140,9 @@ def down(last, failure=DEFERS):
         (Cluster(SAMPLES).meets(TRANSACTION, UNFILTERED), "accepted test spam", True),
         (Cluster(SAMPLES).meets(TRANSACTION, replace(UNFILTERED, by_memory=False)),
          "accepted test spam", False),
-        (Cluster().after_a_drain().meets(TRANSACTION, POLICY),
+        (Cluster(SAMPLES).meets(TRANSACTION, UNFILTERED, DEFERS),
+         "now: MAIL FROM deferred: 451 No milter (earlier failure: accepted test spam)", False),
+        (Cluster(SAMPLES).after_a_drain().meets(TRANSACTION, POLICY),
          "waiting to pass the transaction check: MAIL FROM rejected: 550 No null sender", True),
         (Cluster().flapping(), "held out", True),
         (Cluster().meets(FAST, *[ProbeResult(
@@ -158,6 +160,21 @@ def test_a_check_that_has_not_run_since_the_drain_needs_no_reset():
     entry = Cluster().after_a_drain().entry()
     assert cause(entry) == Cause("waiting to pass the transaction check")
     assert list(server_findings(entry)) == []
+
+
+def test_a_node_that_now_defers_mail_is_not_said_to_pass_spam():
+    cluster = Cluster(SAMPLES).meets(TRANSACTION, UNFILTERED)
+    assert cluster.entry()["filtering"] is Filtering.FAILED
+    assert cluster.meets(TRANSACTION, DEFERS).entry()["filtering"] is Filtering.UNPROVED
+
+
+def test_a_warning_that_rests_on_memory_names_the_change_and_the_reset():
+    warning = CheckWarning(Caution.INCONCLUSIVE, "MAIL FROM:<> used to be accepted")
+    cluster = Cluster().meets(TRANSACTION, replace(POLICY, warning=warning, by_memory=True))
+    assert reports(cluster.view())["summary"] == (
+        "filter1: a check cannot tell: MAIL FROM:<> used to be accepted; if that change is"
+        " intended, run `rrdns node reset filter1`"
+    )
 
 
 def test_the_advice_names_each_node_as_a_shell_word():

@@ -67,6 +67,8 @@ def drained(number, **changes):
          "Mail flows: 1 of 2 nodes up, filtering tested with GTUBE"),
         ([node(1, warnings=[{"warning": "control_rejected"}])],
          "Mail may bounce: the nodes have begun to reject a harmless test message"),
+        ([node(1, warnings=[{"warning": "control_rejected"}], has_recipient=False)],
+         "Mail may bounce: the nodes have begun to reject mail for postmaster"),
         ([node(1, tested=GTUBE), node(2, tested=[*GTUBE, "eicar"]), node(3)],
          "Mail flows: 3 of 3 nodes up, filtering tested with GTUBE on 2 of them"),
         ([node(1, tested=GTUBE), node(2, tested=[])],
