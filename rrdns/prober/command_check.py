@@ -120,7 +120,7 @@ class CommandRunner:
 
 
 class _Plugin:
-    """A plugin's process, in a session of its own, and the start of its output."""
+    """A plugin's process, in a process group of its own, and the start of its output."""
 
     def __init__(self, arguments: Sequence[str]) -> None:
         self.stdout, self.stderr = bytearray(), bytearray()
@@ -140,7 +140,8 @@ class _Plugin:
                     (os.POSIX_SPAWN_DUP2, stderr_write, 2),
                     (os.POSIX_SPAWN_DUP2, lifeline, _LIFELINE_DESCRIPTOR),
                 ],
-                setsid=True,
+                # Portable builds of Python, such as conda-forge's, lack `setsid`.
+                setpgroup=0,
                 setsigmask=[],
                 setsigdef=signal.valid_signals() - {signal.SIGKILL, signal.SIGSTOP},
             )

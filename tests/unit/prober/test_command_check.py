@@ -135,3 +135,16 @@ async def test_plugin_inherits_neither_ignored_signals_nor_openssl_settings(monk
     finally:
         signal.signal(signal.SIGTERM, previous)
     assert (result.exit_code, result.output) == (None, ("<>",))
+
+
+async def test_plugin_runs_on_a_python_that_cannot_spawn_a_session(monkeypatch):
+    spawn = os.posix_spawnp
+
+    def without_setsid(*arguments, setsid=False, **options):
+        if setsid:
+            raise NotImplementedError
+        return spawn(*arguments, **options)
+
+    monkeypatch.setattr(os, "posix_spawnp", without_setsid)
+    result = await run("echo dead; exit 2")
+    assert (result.exit_code, result.reason) == (2, "dead")
