@@ -1,5 +1,6 @@
 """Reads a domain's MX hosts, their records and their parent zones from the public DNS."""
 
+import re
 from collections.abc import Mapping, Sequence
 
 from rrdns.config.hostnames import check_hostname
@@ -37,6 +38,8 @@ from rrdns.model.rrtypes import (
 # The usual record sets at or below an MX host name, as prefix and type. DNS cannot list them all.
 _HIDDEN = ((b"", MX), (b"", type_number("CAA")), (b"\x03_25\x04_tcp", TLSA))
 _UNUSED_LABEL = b"\x0errdns-wildcard"
+# Cloudflare answers with such a name if an MX record points to a proxied host. It is in no zone.
+_MADE_UP = re.compile(r"_dc-mx\.|dc-[0-9a-f]{8,}\.")
 
 
 class Lookup:
@@ -101,6 +104,13 @@ class Lookup:
             check_hostname(name)
         except ValueError as error:
             self._leave_out(name, str(error))
+            return None
+        if _MADE_UP.match(to_text(name)):
+            self._leave_out(
+                name,
+                "Cloudflare makes this name up, because the real MX host is proxied. Point the MX"
+                ' record to a host that is "DNS only", and run init again',
+            )
             return None
         is_apex = name == domain or await self._zone_of(name) == name
         if is_apex and (name == domain or not is_below(name, domain)):

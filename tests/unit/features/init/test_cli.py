@@ -207,6 +207,21 @@ def test_a_customer_domain_leads_to_the_zone_of_its_mx_hosts():
     assert "mx1.example.com. 3600 IN NS rrdns1.example.com." in result.stderr
 
 
+@pytest.mark.parametrize(
+    ("label", "is_made_up"),
+    [("_dc-mx.0f1e2d3c4b5a", True), ("dc-0f1e2d3c4b5a", True), ("dc-1", False), ("dc-mx", False)],
+)
+def test_a_name_that_cloudflare_makes_up_is_not_delegated(label, is_made_up):
+    name = f"{label}.example.com."
+    more = (f"example.com. 60 MX 5 {name}", f"{name} 60 A 192.0.2.5")
+    document = json.loads(init("example.com", "--json", records=ZONE + more).stdout)
+    changed = {record["name"] for record in document["add"] + document["remove"]}
+    is_explained = any(f"{name} is left out: Cloudflare" in each for each in document["warnings"])
+    assert (name not in changed, is_explained) == (is_made_up, is_made_up)
+    alone = init("example.com", records=ZONE[:1] + more)
+    assert (alone.exit_code, "DNS only" in alone.stderr) == (int(is_made_up), is_made_up)
+
+
 def test_an_alias_an_earlier_delegation_and_an_unusable_address():
     more = (
         "example.com. 60 MX 30 alias.example.com.",
