@@ -16,9 +16,16 @@ import ssl
 import sys
 from collections.abc import Sequence
 from hashlib import sha256
+from importlib import import_module
 from typing import Any, NamedTuple
 
 _NOT_CONNECTED = (errno.ECONNREFUSED, errno.EHOSTUNREACH, errno.ENETUNREACH)
+# The requests that find a Matrix or Bluesky server, or a recipient's OpenPGP key. Nostr's is left
+# out, because its specification forbids redirects.
+_DISCOVERY = re.compile(
+    r"https://[^/]+/\.well-known/(matrix/|did\.json|openpgpkey/)"
+    r"|https://[^?]+/_matrix/(client/versions|identity/v2)$"
+)
 
 
 class Failure(NamedTuple):
@@ -73,6 +80,26 @@ def _service(url: str) -> Any:
     return service
 
 
+def _follow_discovery_redirects() -> None:
+    """Let discovery requests follow redirects within HTTPS; Apprise has one switch for all.
+
+    Web sites often redirect these requests, and none of them carries the notification.
+    """
+    requests = import_module("requests")
+    plain_request = requests.Session.request
+
+    def request(session: object, method: str, url: str, **options: Any) -> Any:
+        if not _DISCOVERY.match(url):
+            return plain_request(session, method, url, **options)
+        response = plain_request(session, method, url, **options | {"allow_redirects": True})
+        # The reply decides which server gets the password.
+        if not all(each.url.startswith("https:") for each in (*response.history, response)):
+            raise requests.ConnectionError(0, "server discovery was redirected to plain HTTP")
+        return response
+
+    requests.Session.request = request
+
+
 def url_problem(url: str) -> str | None:
     """Return what is wrong with a URL, or None; sends nothing."""
     log = _Log()
@@ -98,6 +125,9 @@ def send(url: str, subject: str, text: str, delivered: list[str]) -> Failure | N
         return Failure(str(error))
     from apprise import Apprise, NotifyFormat
 
+    # A URL with Apprise's own option has chosen for all its requests.
+    if not re.search(r"[?&]redirect=", url):
+        _follow_discovery_redirects()
     # Apprise's services call these for each recipient, but its own record ends with the process.
     service.is_delivered = lambda recipient, **_: digest(recipient) in delivered
     service.mark_delivered = lambda recipient, **_: delivered.append(digest(recipient))

@@ -6,6 +6,7 @@ import json
 import ssl
 import sys
 from base64 import b64decode
+from contextlib import nullcontext
 from pathlib import Path
 from typing import Any
 
@@ -297,6 +298,48 @@ async def test_apprise_does_not_take_a_redirect_for_success(tmp_path: Path) -> N
             await Apprise(str(tmp_path / "urls")).send(MESSAGE)
     finally:
         await runner.cleanup()
+
+
+@pytest.mark.parametrize(
+    ("scheme", "query", "moved", "problem"),
+    [
+        ("https", "", "/.well-known/", None),
+        ("https", "", "/send/", "not delivered"),
+        ("https", "?redirect=no", "/.well-known/", "not delivered"),
+        ("http", "", "/.well-known/", "redirected to plain HTTP"),
+    ],
+)
+async def test_apprise_follows_only_the_redirects_of_discovery(
+    tmp_path, monkeypatch, scheme, query, moved, problem
+) -> None:
+    async def homeserver(request):
+        if moved in request.path:
+            raise web.HTTPFound(f"{bases[scheme]}/moved")
+        if "/send/" in request.path:
+            received.append((await request.json())["body"])
+        # One document serves as the reply to every request of the client.
+        server = {"m.homeserver": {"base_url": bases["https"]}}
+        return web.json_response({**server, "user_id": "@a:a.test", "room_id": "!r:a.test"})
+
+    received, app = [], web.Application()
+    app.router.add_route("*", "/{path:.*}", homeserver)
+    runner = web.AppRunner(app)
+    await runner.setup()
+    authority, context = trustme.CA(), ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    authority.issue_cert("127.0.0.1").configure_cert(context)
+    authority.cert_pem.write_to_path(tmp_path / "ca.pem")
+    monkeypatch.setenv("REQUESTS_CA_BUNDLE", str(tmp_path / "ca.pem"))
+    await web.TCPSite(runner, "127.0.0.1", 0, ssl_context=context).start()
+    await web.TCPSite(runner, "127.0.0.1", 0).start()
+    secure, plain = (f"127.0.0.1:{port}" for _, port in runner.addresses)
+    bases = {"https": f"https://{secure}", "http": f"http://{plain}"}
+    (tmp_path / "urls").write_text(f"matrixs://token@{secure}/!r:a.test{query}")
+    try:
+        with pytest.raises(HookError, match=problem) if problem else nullcontext():
+            await Apprise(str(tmp_path / "urls")).send(MESSAGE)
+    finally:
+        await runner.cleanup()
+    assert ["filter2" in text for text in received] == ([] if problem else [True])
 
 
 async def test_apprise_quotes_no_part_of_a_misread_password(tmp_path: Path) -> None:
