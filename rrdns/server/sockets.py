@@ -12,6 +12,7 @@ import os
 import socket
 from collections.abc import Sequence
 from dataclasses import dataclass
+from pathlib import Path
 
 from rrdns.model.endpoints import Endpoint
 from rrdns.model.errors import StartError
@@ -31,10 +32,15 @@ _SO_SNDBUFFORCE = 32
 _SO_RCVBUFFORCE = 33
 _IP_PKTINFO = 8
 _IP_MTU_DISCOVER = 10
+_IP_FREEBIND = 15
 _IP_PMTUDISC_OMIT = 5
 _IPV6_MTU_DISCOVER = 23
 _IPV6_RECVPKTINFO = 49
 _ABSENT_FAMILY = {errno.EAFNOSUPPORT, errno.EADDRNOTAVAIL}
+# Each address of this machine, with its flags in the fifth column.
+_IPV6_ADDRESSES = Path("/proc/self/net/if_inet6")
+_DAD_FAILED = 0x08
+_TENTATIVE = 0x40
 
 
 @dataclass(frozen=True, slots=True)
@@ -100,6 +106,7 @@ def _bind(endpoint: Endpoint, udp_sockets: int) -> BoundSockets:
         tcp = undo.enter_context(_socket(family, socket.SOCK_STREAM))
         tcp.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
         _prepare_tcp(tcp)
+        _allow_tentative(tcp, endpoint.address)
         tcp.bind((endpoint.address, endpoint.port))
         tcp.listen(_BACKLOG)
         port = tcp.getsockname()[1]
@@ -110,10 +117,25 @@ def _bind(endpoint: Endpoint, udp_sockets: int) -> BoundSockets:
             _prepare_udp(udp, family, wildcard=wildcard)
             if udp_sockets > 1:
                 udp.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEPORT, 1)
+            _allow_tentative(udp, endpoint.address)
             udp.bind((endpoint.address, port))
             all_udp.append(udp)
         undo.pop_all()
     return BoundSockets(Endpoint(endpoint.address, port), family, wildcard, tuple(all_udp), tcp)
+
+
+def _allow_tentative(sock: socket.socket, address: str) -> None:
+    """Let a socket bind an IPv6 address that is still in duplicate address detection.
+
+    That takes a second or two at boot (RFC 4862, section 5.4). An address that no interface has,
+    or that is a duplicate, remains an error.
+    """
+    with contextlib.suppress(OSError):
+        wanted = socket.inet_pton(socket.AF_INET6, address).hex()
+        for line in _IPV6_ADDRESSES.read_text(errors="replace").splitlines():
+            found, _, _, _, flags, *_ = line.split()
+            if found == wanted and int(flags, 16) & (_TENTATIVE | _DAD_FAILED) == _TENTATIVE:
+                sock.setsockopt(socket.IPPROTO_IP, _IP_FREEBIND, 1)
 
 
 def _socket(family: Family, kind: int) -> socket.socket:

@@ -2,11 +2,14 @@ import errno
 import logging
 import select
 import socket
+import sys
 from collections.abc import Callable, Iterator
 from contextlib import closing
 
 import pytest
+from support.machines.netns import namespace
 from support.machines.ports import free_port
+from support.servers.serving import run
 from support.waiting import wait_until
 
 from rrdns.model.endpoints import Endpoint
@@ -227,3 +230,14 @@ def test_nothing_to_listen_on_is_an_error(monkeypatch: pytest.MonkeyPatch) -> No
     failing(monkeypatch, errno.EAFNOSUPPORT)
     with pytest.raises(StartError, match=r"set server\.listen"):
         bind_all([Endpoint("::", 53, default=True)])
+
+
+@pytest.mark.parametrize(("address", "exit_code"), [("2001:db8::53", 0), ("2001:db8::54", 1)])
+def test_a_tentative_address_can_be_bound_but_not_an_absent_one(address, exit_code) -> None:
+    script = f"import {sockets.__name__} as s; s.bind_all([s.Endpoint('{address}', 53)], 2)"
+    with namespace() as inside:
+        # Without a carrier, duplicate address detection never ends.
+        inside.ip("link add near up type veth peer name far", "address add 2001:db8::53 dev near")
+        assert "tentative" in inside.run("ip", "address", "show", "near")
+        done = run(inside.command(sys.executable, "-c", script))
+    assert (done.returncode, "no interface" in done.stderr) == (exit_code, bool(exit_code))
