@@ -59,6 +59,13 @@ def _parent(zone: ExpectedZone, parent: Parent) -> Iterator[Result]:
     for finding in findings:
         note = " (the parent's servers disagree)" if len(parent.referrals) > 1 else ""
         yield finding._replace(text=finding.text + note)
+    if parent.own_answers:
+        text = (
+            f"the parent's server {_listed(parent.own_answers)} delegates this zone, but still"
+            " returns its own addresses for the MX host, so senders get failed nodes too"
+        )
+        remedy = "In the parent zone, remove the MX host's old A, AAAA and CNAME records."
+        yield Finding(Code.MX_WRONG_ADDRESS, subject, text, remedy)
     if parent.referrals:
         is_ours = all(each.nameservers & zone.nameservers.keys() for each in parent.referrals)
         yield Delegation(subject, is_ours)

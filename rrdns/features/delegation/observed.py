@@ -28,11 +28,13 @@ class Parent(NamedTuple):
       known.
     - `ds` has the DS records, or is None if the query for them failed.
     - `is_direct` is false if no parent server replied, so that the data came from the resolver.
+    - `own_answers` has the parent's servers that delegate the zone, and yet answer for an MX host.
     """
 
     referrals: tuple[Referral, ...]
     ds: tuple[bytes, ...] | None = ()
     is_direct: bool = True
+    own_answers: tuple[str, ...] = ()
 
 
 class Server(NamedTuple):

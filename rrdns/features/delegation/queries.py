@@ -3,6 +3,7 @@
 import asyncio
 import secrets
 from collections.abc import Callable, Collection, Coroutine, Iterable, Sequence
+from itertools import compress
 
 from rrdns.dns.client.direct import query_server
 from rrdns.dns.client.own_addresses import is_local
@@ -187,7 +188,10 @@ class _Observer:
                     if each.nameservers & zone.nameservers.keys():
                         return Parent((each,))
         reply = await query_server(Endpoint(next(iter(replies)), PORT), zone.apex, DS)
-        return Parent(tuple(referrals), _ds_records(reply, zone.apex))
+        delegating = [address for address, each in replies.items() if each.glue is not None]
+        answering = await asyncio.gather(*(_answers_itself(each, zone) for each in delegating))
+        own_answers = tuple(compress(delegating, answering))
+        return Parent(tuple(referrals), _ds_records(reply, zone.apex), own_answers=own_answers)
 
     async def _descend(self, start: Referral, name: Name) -> tuple[Referral, dict[str, Referral]]:
         """Follow referrals towards a name; return the last zone and its servers' replies."""
@@ -221,6 +225,18 @@ class _Observer:
         if reply is None or not is_conclusive(reply):
             return Parent((), ds, is_direct=False)
         return Parent((Referral(apex, nameservers_in(reply, apex)),), ds, is_direct=False)
+
+
+async def _answers_itself(address: str, zone: ExpectedZone) -> bool:
+    """Return whether a server of the parent has addresses for an MX host, instead of a referral."""
+    replies = await asyncio.gather(
+        *(
+            query_server(Endpoint(address, PORT), host, rrtype)
+            for host in zone.hosts[:MAX_SERVERS]
+            for rrtype in (A, AAAA)
+        )
+    )
+    return any(reply and reply.authoritative and reply.answer for reply in replies)
 
 
 async def _query_server(zone: ExpectedZone, name: Name, address: str, parent: Parent) -> Server:

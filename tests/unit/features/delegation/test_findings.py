@@ -129,3 +129,9 @@ def test_a_delegation_is_ours_if_each_parent_server_names_one_of_ours(nameserver
     parent = Parent(tuple(Referral(APEX, frozenset(each)) for each in nameservers), is_direct=False)
     report = report_of(judge_zone(ZONE, ObservedZone(parent)))
     assert report.delegations == tuple(Delegation("mail.test", each) for each in verdicts)
+
+
+def test_a_parent_that_delegates_and_still_answers():
+    observed = ObservedZone(PARENT._replace(own_answers=("192.0.2.7",)))
+    (finding,) = report_of(judge_zone(ZONE, observed)).findings
+    assert (finding.code, "192.0.2.7" in finding.text) == ("mx-wrong-address", True)

@@ -1,8 +1,15 @@
+from types import SimpleNamespace
+from unittest.mock import AsyncMock
+
+import dns.flags
+import dns.message
+import dns.rrset
 import pytest
-from support.servers.fake_resolver import fake_resolver
+from support.servers.fake_resolver import FakeResolver, fake_resolver
 
 from rrdns.features.delegation import queries
-from rrdns.features.delegation.expected import Expected, ExpectedMx
+from rrdns.features.delegation.expected import Expected, ExpectedMx, ExpectedZone
+from rrdns.features.delegation.observed import Referral
 from rrdns.features.delegation.report import Finding, SkippedCheck
 from rrdns.model.names import from_text
 
@@ -18,3 +25,28 @@ async def test_servfail_counts_only_if_the_resolver_reaches_other_names(monkeypa
         resolver.failing = failing
         (result,) = await queries.check_dns(EXPECTED, (resolver.endpoint,))
     assert type(result) is kind
+
+
+@pytest.mark.parametrize("left_over", [None, "A 192.0.2.11", "AAAA 2001:db8::11"])
+async def test_the_parent_must_refer_address_queries_too(monkeypatch, left_over):
+    def refer_or_answer(_, query, name):
+        reply = dns.message.make_response(query)
+        rrtype, _, address = (left_over or "").partition(" ")
+        if query.question[0].rdtype.name == rrtype:
+            reply.flags |= dns.flags.AA
+            reply.answer.append(dns.rrset.from_text(name, 60, "IN", rrtype, address))
+        else:
+            reply.authority.append(dns.rrset.from_text(name, 60, "IN", "NS", "ns.test."))
+        return reply
+
+    host, nameservers = from_text("mx1.test."), {from_text("ns.test."): frozenset()}
+    zones = SimpleNamespace(
+        dns_client=None,
+        zone_of=AsyncMock(return_value=Referral(from_text("test."))),
+        addresses_of=AsyncMock(return_value=["127.0.0.1"]),
+    )
+    monkeypatch.setattr(FakeResolver, "_reply", refer_or_answer)
+    with fake_resolver() as server:
+        monkeypatch.setattr(queries, "PORT", server.endpoint.port)
+        parent = await queries._Observer(zones)._parent(ExpectedZone(host, nameservers, (host,)))
+    assert parent.own_answers == (("127.0.0.1",) if left_over else ())
