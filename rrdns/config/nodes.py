@@ -1,16 +1,18 @@
 """Builds nodes and their health check targets from the configuration."""
 
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import fields, replace
 from typing import Any
 
+from rrdns.config.hostnames import absolute, from_value
 from rrdns.config.report import Place, Report
 from rrdns.config.scalars import is_word, shown
-from rrdns.config.schema import HealthModel, HostModel, NodeModel, ProbeModel
+from rrdns.config.schema import HostModel, NodeModel, ProbeModel, RootModel
 from rrdns.config.slow_checks import TransactionModel, overridden
 from rrdns.model.hosts import Node
-from rrdns.model.names import is_mail_domain
+from rrdns.model.names import is_mail_domain, to_text
 from rrdns.model.targets import (
     AgentSettings,
     Check,
@@ -101,16 +103,29 @@ def _may_greet(helo: str) -> bool:
     return helo.startswith("[") or is_mail_domain(helo)
 
 
+def _nameservers(root: RootModel) -> Iterator[str]:
+    """Yield the full names of the configured name servers, without the final dot."""
+    of_zones = ((name, key) for key, zone in root.zones.items() for name in zone.nameservers)
+    of_profiles = ((name, None) for each in root.profiles.values() for name in each.nameservers)
+    for name, zone in (*of_zones, *of_profiles):
+        # An invalid name is reported when its zone is built.
+        with suppress(ValueError):
+            yield to_text(from_value(name, absolute(zone) if zone else None)).removesuffix(".")
+
+
 class Targets:
     """Builds and validates the nodes and targets of a configuration.
 
     Targets with the same address, port and type of check must agree in all other settings too.
     """
 
-    def __init__(self, report: Report, health: HealthModel) -> None:
+    def __init__(self, report: Report, root: RootModel) -> None:
         self.report = report
-        self.base = ProbeSettings(transaction=TransactionSettings(is_implicit=True))
-        self.base = self._settings(("health",), health)
+        self.base = ProbeSettings(
+            fallback_helo=next(filter(is_mail_domain, _nameservers(root)), None),
+            transaction=TransactionSettings(is_implicit=True),
+        )
+        self.base = self._settings(("health",), root.health)
         self._first: dict[TargetKey, tuple[Target, Place]] = {}
 
     def nodes(self, models: Mapping[str, NodeModel]) -> tuple[Node, ...]:

@@ -111,7 +111,7 @@ def resolve(checked: ValidatedConfig, inputs: Inputs) -> ResolveResult:
     report = Report(checked.document, checked.unsure)
     report.problems.extend(checked.problems)
     root, directory = with_delegated_zones(report, checked.root), posixpath.dirname(inputs.path)
-    targets = Targets(report, root.health)
+    targets = Targets(report, root)
     nodes = targets.nodes(root.nodes)
     read_tlsa = partial(features.read_tlsa, report, inputs.files, inputs.key_digest)
     hosts = HostMaker(report, targets, nodes, read_tlsa)

@@ -141,6 +141,8 @@ class ProbeSettings:
     banner_timeout_seconds: float = 9.5
     command_timeout_seconds: float = 5.0
     helo: str | None = None
+    # The EHLO name if there is no `helo`, and the machine has no fully qualified name.
+    fallback_helo: str | None = None
     recipient: str | None = None
     verify: bool = False
     dane: Dane = Dane.WARN

@@ -11,7 +11,7 @@ class HeloName:
     """Looks up this machine's FQDN in the background; `text` is None until it is known.
 
     The resolver may be slow or, at boot, depend on rrdns itself. Probes do not wait for it: they
-    send an address literal in EHLO meanwhile.
+    send a name server's name in EHLO meanwhile.
     """
 
     def __init__(self) -> None:

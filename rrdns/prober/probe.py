@@ -82,8 +82,8 @@ async def probe(
 
     Raises nothing but CancelledError. `settings.check` must not be `none`.
 
-    - `helo` is the EHLO name to use if the target's settings have none. If it is None too, an
-      address literal is sent (RFC 5321, section 4.1.3).
+    - `helo` is the EHLO name to use if the target's settings have none. If it is None too, their
+      `fallback_helo` is sent, or else an address literal (RFC 5321, section 4.1.3).
     - `on_verdict` gets the result as soon as it is certain, before QUIT.
     - `transcript` is a list to which the SMTP dialogue is appended.
     - `certificates` is a list to which the peer's certificates are appended (DER, leaf first).
@@ -117,7 +117,7 @@ class _Probe:
         self._new_dialogue = new_dialogue
         self._target = target
         self._settings = target.settings
-        self._helo = target.settings.helo or helo
+        self._helo = target.settings.helo or helo or target.settings.fallback_helo
         self._on_verdict = on_verdict
         self._transcript = transcript
         self._clock = asyncio.get_running_loop().time

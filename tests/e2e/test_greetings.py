@@ -5,6 +5,7 @@ import re
 from pathlib import Path
 
 import pytest
+from support.machines.ports import free_port
 from support.machines.programs import require_namespaces
 from support.servers.forking import prelude
 from support.servers.serving import rrdns, serving
@@ -60,3 +61,38 @@ def test_a_greeting_that_every_node_refuses_is_our_fault(path: Path) -> None:
                 30,
                 "the status says whose fault it is",
             )
+
+
+def test_a_machine_without_a_full_name_uses_that_of_a_name_server(path: Path) -> None:
+    async def record(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        writer.write(b"220 ready\r\n")
+        session = ""
+        while line := (await reader.readline()).decode():
+            session += line
+            writer.write(b"250 ok\r\n")
+            if line.startswith("QUIT"):
+                greetings.add((session.split()[1], "MAIL FROM" in session))
+                return
+
+    def configure(nameserver: str) -> set[tuple[str, bool]]:
+        """Write the configuration, and return the greetings of the fast and transaction checks."""
+        path.write_text(f"""\
+server: {{listen: "127.0.0.1:{port}", http: null, control: control.sock, state_directory: null}}
+health: {{port: {peers["node"].port}, interval: 1s, transaction: {{interval: 1s}}}}
+nodes: {{node: 127.0.0.1}}
+delegated: {{nameservers: [{nameserver}], hosts: [mx.example.com]}}
+""")
+        return {(nameserver, False), (nameserver, True)}
+
+    require_namespaces()
+    greetings, port, prefix = set(), free_port(), prelude(TAKE_NAME.format("a..b"))
+    with crowd({"node": record}) as peers:
+        first = configure("ns1.example.com")
+        assert rrdns("-c", str(path), "probe", "node", prefix=prefix).returncode == 0
+        assert greetings == first
+        second = configure("ns2.example.com")
+        with serving(path, prefix=prefix):
+            wait_until(lambda: greetings == first | second, 60, "both checks")
+            third = configure("ns3.example.com")
+            assert rrdns("-c", str(path), "reload").returncode == 0
+            wait_until(lambda: greetings == first | second | third, 60, "both checks")

@@ -67,7 +67,27 @@ zones:
 
 
 def test_every_setting_is_tried() -> None:
-    assert {field for _, field, _ in SETTINGS.values()} == {f.name for f in fields(ProbeSettings)}
+    tried = {"fallback_helo", *(field for _, field, _ in SETTINGS.values())}
+    assert tried == {f.name for f in fields(ProbeSettings)}
+
+
+@pytest.mark.parametrize(
+    ("text", "name"),
+    [
+        ("delegated: {nameservers: [NS1.a.test., ns2.a.test], hosts: [mx.a.test]}", "ns1.a.test"),
+        ("zones: {bücher.test: {nameservers: {ns1: [192.0.2.53]}}}", "ns1.xn--bcher-kva.test"),
+        ("zones: {a.test: {nameservers: {ns_1.b.test: [], ns2.b.test: []}}}", "ns2.b.test"),
+        ("zones: {a.test: {}}\nprofiles: {p: {nameservers: [ns.b.test], mx: 1 mx.b.test}}",
+         "ns.b.test"),
+        ("zones: {a.test: {}}", None),
+    ],
+)  # fmt: skip
+def test_the_fallback_helo_is_a_name_server(text: str, name: str | None, tmp_path: Path) -> None:
+    config = load_text(
+        tmp_path, f"nodes: {{a: {{primary: 192.0.2.1, health: {{fall: 3}}}}}}\n{text}"
+    )
+    (target,) = config.nodes[0].roles["primary"]
+    assert (target.settings.fallback_helo, config.probe_defaults.fallback_helo) == (name, name)
 
 
 @pytest.mark.parametrize("key", SETTINGS)

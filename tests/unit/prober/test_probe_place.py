@@ -31,6 +31,16 @@ async def test_helo(address: str, configured: str | None, helo: str | None, said
     assert said in [line.text for line in transcript if line.direction == ">"]
 
 
+@pytest.mark.parametrize(
+    ("configured", "helo", "said"),
+    [(None, None, "ns.test"), (None, "probe.test", "probe.test"), ("own.test", None, "own.test")],
+)
+async def test_a_name_servers_name_is_the_last_helo(configured, helo, said) -> None:
+    settings = replace(PATIENT, helo=configured, fallback_helo="ns.test")
+    _, transcript = await probe_peer(script(*GOOD), settings, "127.0.0.1", helo)
+    assert f"EHLO {said}" in [line.text for line in transcript]
+
+
 async def test_the_source_address() -> None:
     sources = []
 
