@@ -271,12 +271,13 @@ class Caution(StrEnum):
     UNFILTERED = "unfiltered"
     SLOW = "slow"
     AGENT_UNREACHABLE = "agent_unreachable"
+    FILTER_UNTESTED = "filter_untested"
     COMMAND_WARNING = "command_warning"
     INCONCLUSIVE = "inconclusive"
 
 
 # A check that has one of these warnings has passed nevertheless.
-_PASSES: Final = frozenset({Caution.SLOW, Caution.COMMAND_WARNING})
+_PASSES: Final = frozenset({Caution.SLOW, Caution.FILTER_UNTESTED, Caution.COMMAND_WARNING})
 
 
 class CheckWarning(NamedTuple):

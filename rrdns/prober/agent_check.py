@@ -89,6 +89,12 @@ def parse_reply(line: str) -> ProbeResult:
         word = operational or administrative
         reason = Reason.OK if word else Reason.INCONCLUSIVE
     text = printable(comment.strip() or word, _MAX_REASON_CHARACTERS)
+    if reason is Reason.OK and text.startswith("not tested:"):
+        # rrdns-agent sees mail move, but cannot ask the filter. That lasts until an operator acts,
+        # so the report must still end an earlier failure or drain.
+        what = text.removeprefix("not tested:").strip()
+        untested = CheckWarning(Caution.FILTER_UNTESTED, f"the agent cannot test {what}")
+        return ProbeResult(reason, text=text, warning=untested)
     # rrdns-agent sends no state, and this reason, if it cannot see the queue.
     is_blind = reason is Reason.INCONCLUSIVE and text.startswith("cannot tell")
     warning = CheckWarning(Caution.INCONCLUSIVE, text) if is_blind else None

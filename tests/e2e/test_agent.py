@@ -161,6 +161,11 @@ def once(config, *options, prefix=()):
     return result.returncode, (result.stdout + result.stderr).strip()
 
 
+def without_capabilities():
+    """Return a command prefix that makes root subject to file modes too."""
+    return [] if os.geteuid() else [require_program("setpriv"), "--bounding-set=-all", "--"]
+
+
 def test_dead_hung_and_refusing_filters_are_down(node):
     down = f"down # filter 127.0.0.1:{node.filter}"
     with agent(node, "--timeout=0.5") as replies:
@@ -169,6 +174,8 @@ def test_dead_hung_and_refusing_filters_are_down(node):
             replies(f"{down}: no greeting within 0.5 s")
         with filter_on(node.filter, lambda connection: connection.sendall(b"421 no\x1b\r\n")):
             replies(rf"{down}: 421 no\?")
+        with filter_on(node.filter, lambda connection: connection.sendall(b"220-a\r\n554 b\r\n")):
+            replies(f"{down}: 554 b")
         with filter_on(node.filter, greets):
             replies("up ready # filter queue is empty")
             (node.root / "drain").write_text("kernel update\nup\n")
@@ -254,7 +261,12 @@ def test_busy_filter_that_takes_mail_is_up(node):
         (
             "content_filter = scan:dummy",
             "smtp inet n - n - - smtpd\nscan unix - n n - - pipe user=nobody argv=/bin/true",
-            "up ready # filter queue is empty",
+            "up ready # not tested: filter scan: it is a pipe to /bin/true",
+        ),
+        (
+            "content_filter = smtp:[127.0.0.1]",
+            "smtp inet n - n - - smtpd",
+            "up ready # not tested: filter smtp: its address is unknown",
         ),
     ],
 )
@@ -312,6 +324,8 @@ MAILSCANNER = "header_checks = regexp:{ {/^Received:/ HOLD} }"
         ({"queue": "deferred", "route": "scan:[127.0.0.1]:10026"}, [], None),
         ({"queue": "deferred", "route": "smtp:[relay.example.net]:25"}, [], None),
         ({"queue": "deferred", "route": "scan:unix:/scan.sock"}, [], "filter"),
+        ({"queue": "active", "route": "scan:unix:/scan.sock"}, [], "filter"),
+        ({"queue": "incoming", "route": "scan:unix:/scan.sock", "mode": 0o600}, [], None),
         (
             {"queue": "deferred", "route": "own:", "main": "content_filter = own:"},
             ["--filter=relay"],
@@ -325,6 +339,14 @@ def test_which_old_mail_is_stuck(config, mail, options, stage):
         assert (code, reply) == (0, "up ready # no after-queue filter is configured")
     else:
         assert (code, reply.partition(",")[0]) == (2, f"{STUCK} 5 queued for the {stage}")
+
+
+def test_named_filter_turns_off_the_guess_from_the_queue(config):
+    directory = config(queue="deferred", route="scan:unix:/other")
+    assert once(directory, "--filter=/gone") == (
+        2,
+        "down # filter /gone: No such file or directory",
+    )
 
 
 @pytest.mark.parametrize("name", ["127.0.0.1", "10024", "amavis"])
@@ -366,9 +388,7 @@ def test_agent_is_not_up_about_a_directory_that_it_cannot_read(config, tmp_path,
     config(queue="active")
     (tmp_path / name).mkdir(0)
     drain = f"--drain-file={tmp_path}/closed/drain"
-    # Without its capabilities, root is subject to file modes too.
-    prefix = [] if os.geteuid() else [require_program("setpriv"), "--bounding-set=-all", "--"]
-    code, reply = once(tmp_path, drain, prefix=prefix)
+    code, reply = once(tmp_path, drain, prefix=without_capabilities())
     (tmp_path / name).rmdir()
     assert code == 3
     assert reply.startswith(f"# cannot tell: {cause}")
@@ -422,8 +442,58 @@ def test_unreadable_configuration_is_an_error(tmp_path):
 )
 def test_bad_option_is_refused(tmp_path, option):
     code, output = once(tmp_path, option)
-    assert code == 2
+    assert code == 3
     assert option.partition("=")[0] in output.splitlines()[-1]
+
+
+def test_usage_error_of_the_service_exits_with_2():
+    assert run([*forking.AGENT, "--port=65536"]).returncode == 2
+
+
+def pongs(connection):
+    with connection.makefile("rb") as request:
+        if request.readline() == b"PING SPAMC/1.5\r\n":
+            connection.sendall(b"SPAMD/1.5 0 PONG\r\n")
+
+
+def with_pipe(directory, command):
+    master = f"smtp inet n - n - - smtpd\nscan unix - n n - - pipe user=nobody\n  argv={command}\n"
+    write_config(directory, f"queue_directory = {directory}\ncontent_filter = scan\n", master)
+    return directory
+
+
+def test_spamd_behind_a_pipe_is_tested(tmp_path):
+    require_program("postconf")
+    port = free_port()
+    spamc = f"/usr/bin/spamc -F /dev/null -u ${{user}} -d 127.0.0.1 -p {port}"
+    with_pipe(tmp_path, f"{spamc} -f -e /usr/sbin/sendmail -oi -f ${{sender}} ${{recipient}}")
+    down = f"down # spamd 127.0.0.1:{port}"
+    assert once(tmp_path) == (2, f"{down}: Connection refused")
+    with filter_on(port, pongs):
+        assert once(tmp_path) == (0, "up ready # filter queue is empty")
+    with filter_on(port, greets):
+        assert once(tmp_path, "--filter=scan") == (2, f"{down}: 220-filter")
+
+
+def test_spamd_socket_that_is_closed_to_the_agent_is_not_down(tmp_path):
+    require_program("postconf")
+    (path := tmp_path / "spamd").touch(0)
+    with_pipe(tmp_path, f"/usr/bin/spamc -F /dev/null -U {path}")
+    reply = f"up ready # not tested: filter scan: the agent has no access to {path}"
+    assert once(tmp_path, prefix=without_capabilities()) == (0, reply)
+
+
+@pytest.mark.parametrize(
+    ("options", "reason"),
+    [
+        (["--filter=scan"], "not tested: filter scan: it is a pipe to /bin/scan"),
+        (["--check=true"], "not tested: filter scan: it is a pipe to /bin/scan"),
+        (["--filter=scan", "--check=true"], "filter queue is empty"),
+    ],
+)
+def test_only_a_plugin_for_the_named_filter_replaces_its_test(tmp_path, options, reason):
+    require_program("postconf")
+    assert once(with_pipe(tmp_path, "/bin/scan"), *options) == (0, f"up ready # {reason}")
 
 
 @pytest.fixture
@@ -457,6 +527,21 @@ def test_exims_router_may_give_the_filters_port(exim, tmp_path, transport):
     )
     reply = once(tmp_path, "--mta=exim")[1].partition(",")[0]
     assert reply == f"down # filter 127.0.0.1:{port}: Connection refused; 1 queued for the filter"
+
+
+@pytest.mark.parametrize(
+    ("name", "is_used", "reply"),
+    [
+        ("scan", True, "down # spamd /gone: No such file or directory"),
+        ("scan", False, "up ready # no after-queue filter is configured"),
+        ("spamcheck", False, "up ready # not tested: filter spamcheck: its address is unknown"),
+    ],
+)
+def test_exims_spamd_counts_only_if_a_router_leads_to_it(exim, tmp_path, name, is_used, reply):
+    options = "transport_filter = /usr/bin/spamc -F /dev/null -U /gone\n"
+    options += "command = /usr/sbin/exim4 -oMr scanned -bS\nuse_bsmtp\n"
+    exim(f"{name} transport:\n{options}", f"scan router:\ntransport = {name}\n" * is_used)
+    assert once(tmp_path, "--mta=exim")[1] == reply
 
 
 def test_exim_without_message_logs_is_an_error(exim, tmp_path):

@@ -129,7 +129,7 @@ def test_only_passed_checks_are_listed():
 @pytest.mark.parametrize("caution", Caution)
 def test_most_warnings_mean_that_a_check_cannot_tell(caution):
     state = after(UP, TRANSACTION, replace(OK, warning=CheckWarning(caution, "text")))
-    has_passed = caution in (Caution.SLOW, Caution.COMMAND_WARNING)
+    has_passed = caution in (Caution.SLOW, Caution.FILTER_UNTESTED, Caution.COMMAND_WARNING)
     assert (state.verdict, state.assessment.vote) == (
         Verdict.UP,
         Verdict.UP if has_passed else None,

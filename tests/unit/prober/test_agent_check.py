@@ -8,7 +8,7 @@ import pytest
 from support.stages.clocks import in_idle_time
 
 from rrdns.model.targets import AgentSettings, Caution, ProbeSettings, Reason, Target
-from rrdns.prober.agent_check import check_agent
+from rrdns.prober.agent_check import check_agent, parse_reply
 
 REASONS = {
     "up": Reason.OK,
@@ -102,3 +102,21 @@ async def test_closed_port_is_unreachable():
         result, _ = await ask(reserved.getsockname()[1])
     assert (result.reason, result.text) == (Reason.INCONCLUSIVE, "Connection refused")
     assert result.warning.caution is Caution.AGENT_UNREACHABLE
+
+
+@pytest.mark.parametrize(
+    ("words", "reason", "tested", "warning"),
+    [
+        (
+            "up ready",
+            Reason.OK,
+            (),
+            (Caution.FILTER_UNTESTED, "the agent cannot test filter x"),
+        ),
+        ("down", Reason.AGENT_DOWN, ("agent",), None),
+    ],
+)
+def test_untested_filter_ends_a_failure_but_proves_nothing(words, reason, tested, warning):
+    result = parse_reply(f"{words} # not tested: filter x")
+    assert (result.reason, result.tested, result.warning) == (reason, tested, warning)
+    assert not result.cannot_tell
