@@ -141,6 +141,8 @@ class ProbeSettings:
     banner_timeout_seconds: float = 9.5
     command_timeout_seconds: float = 5.0
     helo: str | None = None
+    # The EHLO name if there is no `helo`, and the machine has no fully qualified name.
+    fallback_helo: str | None = None
     recipient: str | None = None
     verify: bool = False
     dane: Dane = Dane.WARN
@@ -269,12 +271,13 @@ class Caution(StrEnum):
     UNFILTERED = "unfiltered"
     SLOW = "slow"
     AGENT_UNREACHABLE = "agent_unreachable"
+    FILTER_UNTESTED = "filter_untested"
     COMMAND_WARNING = "command_warning"
     INCONCLUSIVE = "inconclusive"
 
 
 # A check that has one of these warnings has passed nevertheless.
-_PASSES: Final = frozenset({Caution.SLOW, Caution.COMMAND_WARNING})
+_PASSES: Final = frozenset({Caution.SLOW, Caution.FILTER_UNTESTED, Caution.COMMAND_WARNING})
 
 
 class CheckWarning(NamedTuple):
