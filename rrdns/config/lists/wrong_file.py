@@ -2,6 +2,7 @@
 
 import re
 from itertools import zip_longest
+from typing import NamedTuple
 
 _BEGINNINGS = (
     (b"\x1f\x8b", "compressed with gzip: unpack it first"),
@@ -42,6 +43,14 @@ _NAME = re.compile(rb"(?:[\w\x80-\xff-]+\.)+[a-zA-Z\x80-\xff][\w\x80-\xff-]+\.?"
 _SAMPLE_BYTES = 1 << 14
 
 
+class Columns(NamedTuple):
+    """A file with several fields on a line; `domains_at` counts from 1, and is 0 if unknown."""
+
+    message: str
+    is_table: bool = True
+    domains_at: int = 0
+
+
 def is_json(data: bytes) -> bool:
     """Return whether data begins like a JSON array or object."""
     return _JSON.match(data[:_SAMPLE_BYTES]) is not None
@@ -54,6 +63,12 @@ def is_markup(data: bytes) -> bool:
 
 def what_else(data: bytes) -> str | None:
     """Return a message that names the format of an invalid domain list, or None if unknown."""
+    found = recognize(data)
+    return found.message if isinstance(found, Columns) else found
+
+
+def recognize(data: bytes) -> Columns | str | None:
+    """Return the columns of an invalid domain list, or else a message that names its format."""
     for beginning, kind in _BEGINNINGS:
         if data.startswith(beginning):
             return f"this is {kind}"
@@ -94,11 +109,12 @@ def what_else(data: bytes) -> str | None:
     common = [each for each in _SEPARATORS if 2 * sum(each in line for line in lines) > len(lines)]
     advice = next(filter(None, (_table(lines, separator) for separator in common)), None)
     if advice is None and len(lines) > 1 and common and common[0] in _OF_TABLES:
-        return f"this is a table with {_SEPARATORS[common[0]]} between its columns: {_COLUMN}"
+        word = _SEPARATORS[common[0]]
+        return Columns(f"this is a table with {word} between its columns: {_COLUMN}")
     return advice
 
 
-def _table(lines: list[bytes], separator: bytes) -> str | None:
+def _table(lines: list[bytes], separator: bytes) -> Columns | None:
     """Return advice on extracting the domains from a table, or None if no column has any."""
     word = _SEPARATORS[separator]
     rows = [line.split(None if separator == b" " else separator) for line in lines]
@@ -109,10 +125,8 @@ def _table(lines: list[bytes], separator: bytes) -> str | None:
     if 2 * columns[column] < len(rows) or is_prose:
         return None
     if 2 * sum(len(row) > 1 and all(map(_is_name, row)) for row in cells) > len(rows):
-        return (
-            f"there are several names on a line, with {word} between them: write one domain per"
-            " line"
-        )
+        message = f"there are several names on a line, with {word} between them"
+        return Columns(f"{message}: write one domain per line", is_table=False)
     mark = {b"\t": r"\t", b" ": ""}.get(separator, separator.decode())
     number = column + 1
     for quote in "\"'":
@@ -121,10 +135,11 @@ def _table(lines: list[bytes], separator: bytes) -> str | None:
     around = '"' if mark == "'" else "'"
     option = f"{around}-F{mark}{around}, " if mark else ""
     head = "" if any(map(_is_name, cells[0])) else "NR > 1 "
-    return (
+    message = (
         f"this is a table with {word} between its columns, and column {column + 1} has the domains:"
         f" extract them with `command: {{run: [awk, {option}'{head}{{print ${number}}}', FILE]}}`"
     )
+    return Columns(message, domains_at=column + 1)
 
 
 def _field_in_quotes(

@@ -9,7 +9,7 @@ from collections.abc import Collection, Mapping
 from dataclasses import dataclass
 
 from rrdns.config.lists.domains import parse_domain_file
-from rrdns.config.lists.wrong_file import what_else
+from rrdns.config.lists.wrong_file import Columns, recognize, what_else
 from rrdns.config.scalars import is_word, shown
 from rrdns.features.audit.codes import RANKS
 from rrdns.model.errors import Problem
@@ -84,7 +84,9 @@ def read_domains(
         # Drop the part of the error hint after its colon: that advice applies to the
         # configuration's `domains` section, not to the audit's domain list.
         kind = (what_else(text) or "").partition(":")[0]
-        has_names = kind.startswith("this is a table") and (domains or "column 1 has" in kind)
+        found = recognize(text)
+        table = found if isinstance(found, Columns) and found.is_table else None
+        has_names = table is not None and (domains or table.domains_at == 1)
         if kind and not has_names:
             return {}, (Problem(file, 1, 1, "", f"{kind}: begin each line with a domain"),)
     return domains, tuple(problems)
