@@ -58,7 +58,7 @@ SUBCOMMANDS = {
         "alerts",
         "List active alerts, or send a test notification.",
     ),
-    "node": ("cli.node", "node", "Drain a node, or override its health checks."),
+    "node": ("cli.node", "node", "Drain or reset a node, or override its health checks."),
     "domain": ("cli.domain", "domain", "Add, remove, list and show filtered domains."),
     "reload": ("cli.status", "reload", "Reload the configuration of the running server."),
     "dnssec": ("features.dnssec.cli", "dnssec", "Manage DNSSEC: status, DS records, key rollover."),

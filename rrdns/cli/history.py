@@ -37,7 +37,7 @@ def _validate_since(_ctx: click.Context, _parameter: click.Parameter, text: str)
 @config_option()
 @click.pass_obj
 def history(path: str, node: str | None, since: str, as_json: bool) -> None:
-    """List the outages, drains and fail-open periods of the last 30 days, oldest first.
+    """List the outages, drains, resets and fail-open periods of the last 30 days, oldest first.
 
     NODE limits the list to one node or MX host. Periods in which this server was not running are
     listed as "no data".

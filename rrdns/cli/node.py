@@ -1,10 +1,10 @@
-"""The `rrdns node` command: drains nodes, and overrides their health checks."""
+"""The `rrdns node` command: drains and resets nodes, and overrides their health checks."""
 
 import json
 import shlex
 import sys
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
 from datetime import datetime
 from typing import Any
@@ -19,19 +19,32 @@ from rrdns.config.document import Scalar
 from rrdns.config.scalars import DAY_SECONDS, duration_text
 from rrdns.config.scalars import duration as read_duration
 from rrdns.model.abridged import abridged
+from rrdns.model.conditions import Condition
 from rrdns.model.endpoints import Endpoint
 from rrdns.model.errors import RefusedError, RrdnsError
+from rrdns.model.node_reports import Report, ResetAddress
 from rrdns.model.similar_names import near_names
+from rrdns.selection.overrides import place_text
 from rrdns.web.words import age_text
+
+# Returns the line for one changed override, given the name of its node or role.
+Describe = Callable[[str, dict[str, Any]], str]
 
 # A `--for` value without a unit is in seconds. Values up to this limit get a warning: a drain
 # shorter than the TTL is useless, so the operator probably meant minutes or hours.
 _SHORT_SECONDS = 60
 _SHOWN = 4
 _DRAINS = ("drain", "undrain")
-_STATES = ("down", "up", "auto", *_DRAINS)
+_STATES = ("down", "up", "auto", *_DRAINS, "reset")
 # Extra time to wait after a TTL has passed, because resolvers count TTLs in whole seconds.
 _CACHE_MARGIN_SECONDS = 1
+_AFTER_RESET: dict[str, str] = {
+    Condition.PENDING: "it returns to DNS once it has passed its checks",
+    Condition.DRAINED: "it is still drained",
+    Condition.AGENT_DRAINED: "its agent still drains it",
+    Condition.FORCED_UP: "it is still forced up",
+    Condition.DOWN: "it has failed a check again",
+}
 
 
 class State(click.Choice[str]):
@@ -50,11 +63,11 @@ class State(click.Choice[str]):
     "names", metavar="NAME[/ROLE]...", nargs=-1, required=True, shell_complete=complete_places
 )
 @click.option("--for", "duration", metavar="DURATION", help="Expire after 30m, 2h, 1d, ...")
-@click.option("--reason", metavar="TEXT", help="A note to show in status, explain and the log.")
+@click.option("--reason", metavar="TEXT", help="A note to show in status, history and the log.")
 @click.option(
     "--wait",
     is_flag=True,
-    help="Make drain wait for cached answers to expire, and undrain for the node to be healthy.",
+    help="Make drain wait for cached answers to expire, and undrain for the node to be back.",
 )
 @click.option("--force", is_flag=True, help="Allow draining the last healthy node.")
 @click.option("--timeout", metavar="DURATION", help="Time limit for undrain --wait. [10m]")
@@ -73,11 +86,15 @@ def node(
     force: bool,
     as_json: bool,
 ) -> None:
-    """Drain nodes, or override their health checks.
+    """Drain or reset nodes, or override their health checks.
 
     `drain` takes a node out of rotation for maintenance, on this server and on all peers.
     `undrain` puts it back once it has passed all its checks anew. Both exit 0 only if every server
     confirmed. Without --force, `drain` refuses to remove the last healthy node of a host.
+
+    `reset` is for a node that was changed on purpose. All servers forget what it used to accept and
+    reject, its old failures, a flap hold and the checks that it owes after a drain, and check it
+    anew. Drains and overrides stay. It exits 0 only if every server confirmed.
 
     `down` and `up` force a node out of or into rotation, regardless of its health checks. They
     affect only this server (or its cluster). `auto` clears the override.
@@ -88,6 +105,7 @@ def node(
     \b
     Examples: rrdns node drain server1 --wait --for 2h --reason "new disks"
               rrdns node undrain server1 --wait
+              rrdns node reset server1 --reason "virus scanner removed"
               rrdns node down server1 server2 'other*/secondary'
               rrdns node auto server1
     """
@@ -95,7 +113,7 @@ def node(
         ("--wait", wait and state not in _DRAINS, "drain and undrain"),
         ("--force", force and state != "drain", "drain"),
         ("--timeout", timeout is not None and not (wait and state == "undrain"), "undrain --wait"),
-        ("--for", duration is not None and state == "undrain", "drain, down and up"),
+        ("--for", duration is not None and state in ("undrain", "reset"), "drain, down and up"),
     ):
         if is_misplaced:
             raise click.UsageError(f"{option} can be used only with {place}")
@@ -110,6 +128,8 @@ def node(
             if state in _DRAINS:
                 options = {"for": duration, "reason": reason, "force": force}
                 _drain(client.find_server(path), state, name, options, result)
+            elif state == "reset":
+                _reset(client.find_server(path), name, reason, result)
             else:
                 _override(path, state, name, duration, reason, result)
         except RefusedError as error:
@@ -135,6 +155,7 @@ class _Result:
     changed: bool = False
     ttl_seconds: int = 0
     changes: list[dict[str, Any]] = field(default_factory=list)
+    addresses: list[ResetAddress] | None = None
     servers: list[dict[str, Any]] = field(default_factory=list)
     warnings: list[str] = field(default_factory=list)
     errors: list[str] = field(default_factory=list)
@@ -147,12 +168,21 @@ class _Result:
         self.warnings.append(line)
         click.echo(f"warning: {line}", err=True)
 
-    def add_changes(self, changes: list[dict[str, Any]]) -> None:
+    def add_changes(self, changes: list[dict[str, Any]], describe: Describe) -> None:
         self.changes += changes
-        for line in _changed(changes, time.time()):
-            self.say(line)
+        for change in changes:
+            self.say(describe(place_text((change["node"], change["role"])), change))
 
-    def add_servers(self, name: str, report: node_drain.Report, failure: str) -> None:
+    def add_report(self, name: str, action: str, report: Report) -> None:
+        self.changed |= report["changed"]
+        self.add_servers(name, report, f"did not confirm the {action}")
+        if confirmed := [each["server"] for each in report["servers"] if each["confirmed"]]:
+            note = "" if report["changed"] else " (no change)"
+            self.say(f"{name}: {action} confirmed by {', '.join(confirmed)}{note}")
+        for line in report["warnings"]:
+            self.warn(line)
+
+    def add_servers(self, name: str, report: Report, failure: str) -> None:
         for each in report["servers"]:
             self.servers.append({"node": name, **each})
             if not each["confirmed"]:
@@ -165,6 +195,8 @@ class _Result:
             document: dict[str, Any] = {"ok": not error, "changed": self.changed}
             document |= {"changes": self.changes, "servers": self.servers}
             document |= {"warnings": self.warnings, "error": error or None}
+            if self.addresses is not None:
+                document["addresses"] = self.addresses
             click.echo(json.dumps(as_sent(document), indent=2))
             if error:
                 click.echo(error, err=True)
@@ -184,15 +216,18 @@ def _drain(
     server: client.Server, action: str, name: str, options: dict[str, Any], result: _Result
 ) -> None:
     report = node_drain.request(server, action, name, options)
-    result.changed |= report["changed"]
     result.ttl_seconds = max(result.ttl_seconds, report["ttl"])
-    result.add_changes(report["changes"])
-    result.add_servers(name, report, f"did not confirm the {action}")
-    if confirmed := [each["server"] for each in report["servers"] if each["confirmed"]]:
-        note = "" if report["changed"] else " (no change)"
-        result.say(f"{name}: {action} confirmed by {', '.join(confirmed)}{note}")
-    for line in report["warnings"]:
-        result.warn(line)
+    result.add_changes(report["changes"], _drain_text)
+    result.add_report(name, action, report)
+
+
+def _reset(server: client.Server, name: str, reason: str | None, result: _Result) -> None:
+    report = node_drain.reset(server, name, reason)
+    result.addresses = [*(result.addresses or ()), *report["addresses"]]
+    for each in report["addresses"]:
+        outlook = _AFTER_RESET.get(each["condition"], "its checks run anew")
+        result.say(f"{each['node']} {each['address']} is reset; {outlook}")
+    result.add_report(name, "reset", report)
 
 
 def _wait_for_ttl(duration: str | None, result: _Result) -> None:
@@ -219,8 +254,10 @@ def _wait_until_back(
         )
         for line in report["warnings"]:
             result.warn(line)
-        if report["ok"]:
+        if report.get("passed"):
             result.say(f"{name}: healthy on all servers")
+        elif report["ok"]:
+            result.say(f"{name}: back in rotation on all servers, but not proved to work")
 
 
 def _is_effective(change: dict[str, Any]) -> bool:
@@ -239,7 +276,7 @@ def _override(
         {key: value for key, value in request.items() if value is not None},
     )
     result.changed |= any(map(_is_effective, reply["changed"]))
-    result.add_changes(reply["changed"])
+    result.add_changes(reply["changed"], _override_text)
     if not reply["changed"]:
         result.say(f"nothing to clear: there is no override on {name}")
     # An override applies to this server only, so print the command to run on its peers.
@@ -269,21 +306,29 @@ def _arguments(state: str, name: str, duration: str | None, reason: str | None) 
         yield from ("--reason", reason)
 
 
-def _changed(changes: list[dict[str, Any]], now: float) -> Iterator[str]:
-    for change in changes:
-        place = change["node"] if change["role"] is None else f"{change['node']}/{change['role']}"
-        if override := change["override"]:
-            yield f"{place}: {override['state']} {_until(override)}{_reason(override)}"
-        else:
-            was = change["was"]
-            held = age_text(now - was["since"])
-            yield f"{place}: auto (was {was['state']} for {held}{_reason(was)})"
+def _drain_text(place: str, change: dict[str, Any]) -> str:
+    if override := change["override"]:
+        period = "" if override["until"] is None else f" {_period(override)}"
+        return f"{place} is drained{period}{_reason(override)}"
+    was = change["was"]
+    what = "drained" if was["state"] == "down" else "forced up"
+    return f"{place} is no longer {what} (after {_age(was)}{_reason(was)})"
 
 
-def _until(override: dict[str, Any]) -> str:
+def _override_text(place: str, change: dict[str, Any]) -> str:
+    if override := change["override"]:
+        period = "until it is cleared" if override["until"] is None else _period(override)
+        return f"{place}: {override['state']} {period}{_reason(override)}"
+    was = change["was"]
+    return f"{place}: auto (was {was['state']} for {_age(was)}{_reason(was)})"
+
+
+def _age(override: dict[str, Any]) -> str:
+    return age_text(time.time() - override["since"])
+
+
+def _period(override: dict[str, Any]) -> str:
     until = override["until"]
-    if until is None:
-        return "until it is cleared"
     when = datetime.fromtimestamp(until).astimezone().strftime("%Y-%m-%d %H:%M:%S %Z")
     return f"for {duration_text(round(until - override['since'], 3))}, until {when}"
 

@@ -9,6 +9,8 @@ from enum import StrEnum
 from functools import cached_property
 from typing import NamedTuple
 
+from rrdns.model.hosts import Member
+
 RETENTION_SECONDS = 30 * 86400.0
 TIMELINE_MINUTES = 60
 
@@ -25,6 +27,7 @@ class Kind(StrEnum):
     FAIL_OPEN = "fail_open"
     DEGRADED = "degraded"
     NOT_RUNNING = "not_running"
+    RESET = "reset"
 
 
 class Place(NamedTuple):
@@ -34,6 +37,11 @@ class Place(NamedTuple):
     role: str
     address: str
     port: int
+
+    @classmethod
+    def of(cls, member: Member) -> "Place":
+        """Return the address of a host's member."""
+        return cls(member.node, member.role, member.target.address, member.target.settings.port)
 
 
 class Subject(NamedTuple):
@@ -49,7 +57,7 @@ SERVER_STOPPED = Subject(Kind.NOT_RUNNING)
 
 
 class Event(NamedTuple):
-    """A period in which something was wrong.
+    """A period in which something was wrong, or the moment of a reset.
 
     - `end` is None while the event is ongoing.
     - `is_interrupted` means that the server stopped at `end`, so the real end is unknown.
@@ -123,10 +131,11 @@ class History:
 
     @cached_property
     def _events_by_place(self) -> Mapping[Place | None, Sequence[Event]]:
-        """The events of each address, the most serious kind last."""
+        """The events of each address, the most serious kind last; a reset is no state."""
         rank = {kind: -index for index, kind in enumerate(Kind)}
         by_place: dict[Place | None, list[Event]] = {}
-        for event in sorted(self.events, key=lambda event: rank[event.subject.kind]):
+        periods = (event for event in self.events if event.subject.kind is not Kind.RESET)
+        for event in sorted(periods, key=lambda event: rank[event.subject.kind]):
             by_place.setdefault(event.subject.place, []).append(event)
         return by_place
 

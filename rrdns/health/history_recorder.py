@@ -8,7 +8,7 @@ Age alone deletes nothing, because the clock may be wrong. Times are Unix second
 
 import heapq
 from collections import Counter
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from itertools import chain
 from typing import NamedTuple
 
@@ -22,7 +22,7 @@ from rrdns.health.history import (
     Subject,
 )
 from rrdns.model.assessment import Failure
-from rrdns.model.hosts import Choice, Host, Member, Selection
+from rrdns.model.hosts import Choice, Host, Selection
 from rrdns.model.names import to_text
 from rrdns.model.shards import differing
 from rrdns.model.snapshot import HostAnswer, HostKey, Snapshot
@@ -102,7 +102,7 @@ class HistoryRecorder:
         )
         if is_reconfigured:
             choices = (choice for answer in after.values() for choice in answer.selection.choices)
-            places = (_place(choice.member) for choice in choices)
+            places = (Place.of(choice.member) for choice in choices)
             self._first_seen = {place: self._first_seen.get(place, now) for place in places}
         for key in changed_hosts:
             self._host_counts.subtract(self._problems_by_host.pop(key, ()))
@@ -123,6 +123,12 @@ class HistoryRecorder:
         if ended:
             self._shrink(now)
         return bool(ended or begun or is_reconfigured)
+
+    def record_reset(self, places: Iterable[Place], reason: str, now: float) -> None:
+        """Record that an operator has reset these addresses."""
+        for place in places:
+            self._add(Event(Subject(Kind.RESET, place), now, now, reason))
+        self._shrink(now)
 
     def follow_clock(self, step_seconds: float, now: float) -> None:
         """Adjust to a step of the clock: keep the durations, and leave no event in the future."""
@@ -229,7 +235,7 @@ def _problems(selection: Selection) -> Iterator[_Problem]:
 
 
 def _address_problem(choice: Choice) -> _Problem:
-    place, key = _place(choice.member), choice.member.target.key
+    place, key = Place.of(choice.member), choice.member.target.key
     if (override := choice.override) is not None:
         kind = Kind.DRAIN if override.state is Verdict.DOWN else Kind.FORCED_UP
         return _Problem(Subject(kind, place), override.reason)
@@ -244,10 +250,6 @@ def _address_problem(choice: Choice) -> _Problem:
     if choice.assessment.is_draining:
         return _Problem(Subject(Kind.DRAIN, place), target=key)
     return _Problem(Subject(Kind.OUTAGE, place), target=key)
-
-
-def _place(member: Member) -> Place:
-    return Place(member.node, member.role, member.target.address, member.target.settings.port)
 
 
 def _host(answer: HostAnswer | None) -> Host | None:

@@ -16,7 +16,7 @@ from contextlib import suppress
 from rrdns.health.state import TargetState
 from rrdns.model.targets import CheckKind, TargetKey
 from rrdns.prober.command_check import MAX_COMMANDS
-from rrdns.prober.messages import Channel, Line, Overridden, ProbeNow, Report, Request, Watch
+from rrdns.prober.messages import Channel, Line, Overridden, ProbeNow, Report, Request, Reset, Watch
 from rrdns.prober.scheduler import Scheduler
 from rrdns.process.descriptors import allow
 from rrdns.process.signals import ignore_signals
@@ -59,6 +59,8 @@ class Checker:
                 self._scheduler.probe_now(target)
             case Overridden(overrides, at):
                 self._scheduler.set_overrides(overrides, at)
+            case Reset(targets, at):
+                self._scheduler.reset(targets, at)
             case _:
                 self._watch(request)
 

@@ -57,7 +57,15 @@ class Overridden:
     at: float
 
 
-Request = Watch | ProbeNow | Overridden
+@dataclass(frozen=True, slots=True)
+class Reset:
+    """The server's notice that an operator has reset these targets at the time `at`."""
+
+    targets: tuple[TargetKey, ...]
+    at: float
+
+
+Request = Watch | ProbeNow | Overridden | Reset
 
 
 @dataclass(frozen=True, slots=True)

@@ -26,6 +26,7 @@ from rrdns.health.state import (
     new_state,
     next_seconds,
     overridden,
+    reset,
     step,
     with_fast,
 )
@@ -191,6 +192,13 @@ class Scheduler:
         for key, override in overrides.items():
             watched = self._watched[key]
             self._enter(watched, overridden(watched.state, override, at, watched.target.settings))
+
+    def reset(self, keys: Iterable[TargetKey], at: float) -> None:
+        """Forget the past of these targets, and run all their checks anew."""
+        for key in keys:
+            watched = self._watched[key]
+            self._enter(watched, reset(watched.state, at, watched.target.settings))
+            self.check_anew(key)
 
     def check_anew(self, key: TargetKey) -> None:
         """Run all of a target's checks now, and discard the probes that are under way."""

@@ -11,16 +11,16 @@ import asyncio
 import logging
 import time
 from collections import Counter
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Collection, Iterable, Mapping
 from contextlib import suppress
 from dataclasses import replace
 
 from rrdns.health.events import describe_target
 from rrdns.health.isolation import Blindness, blindness
-from rrdns.health.state import TargetState, carried_over, expired, overridden
+from rrdns.health.state import TargetState, carried_over, expired, overridden, reset
 from rrdns.model.assessment import Assessment
 from rrdns.model.targets import CheckKind, Reason, Target, TargetKey, Verdict
-from rrdns.prober.messages import Line, Overridden, ProbeNow, Report, Watch
+from rrdns.prober.messages import Line, Overridden, ProbeNow, Report, Reset, Watch
 from rrdns.prober.reports import Reports
 from rrdns.prober.spawn import CheckerProcess, spawn_checker
 from rrdns.prober.state_log import log_changes
@@ -146,6 +146,17 @@ class Supervisor:
             self._reports.send(Overridden({key: overrides.get(key) for key in states}, now))
             self._enter(states)
 
+    def reset(self, keys: Collection[TargetKey]) -> None:
+        """Forget the past of these targets, here and in the checker, which checks them anew."""
+        now = time.monotonic()
+        states = {
+            target.key: reset(self.states[target.key], now, target.settings)
+            for target in self._watch.targets
+            if target.key in keys
+        }
+        self._reports.send(Reset(tuple(states), now))
+        self._enter(states)
+
     def probe_now(self, target: TargetKey, *, all_checks: bool = False) -> None:
         """Ask the checker to run a target's fast check, or all of its checks, immediately."""
         self._reports.send(ProbeNow(target, all_checks))
@@ -233,7 +244,7 @@ class Supervisor:
             _emit_log_line(line)
 
     def _current(self, states: States) -> States:
-        """Return the reported states without those that a reload or an override has outdated."""
+        """Return the reported states that no reload, override or reset has outdated."""
         return {
             key: state
             for key, state in states.items()

@@ -5,13 +5,13 @@ overrides to the answers.
 """
 
 import shlex
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from fnmatch import fnmatchcase
 
 from rrdns.model.abridged import abridged
 from rrdns.model.errors import RrdnsError
-from rrdns.model.hosts import Selection
+from rrdns.model.hosts import Member, Selection
 from rrdns.model.index import Index
 from rrdns.model.names import to_text
 from rrdns.model.settings import Config
@@ -118,8 +118,8 @@ def carried_out(
     left the configuration can still be lifted. Raises NoSuchNodeError.
     """
     if request.state is None:
-        return _without(overrides, _matching(request.pattern, _with_overridden(roles, overrides)))
-    places = _matching(request.pattern, roles)
+        return _without(overrides, matching(request.pattern, _with_overridden(roles, overrides)))
+    places = matching(request.pattern, roles)
     until = None if request.seconds is None else unix_now + request.seconds
     override = Override(request.state, unix_now, until, request.reason)
     return {**_without(overrides, places), **dict.fromkeys(places, override)}
@@ -131,7 +131,7 @@ def still_held(
     """Yield a line for each role that a request lifts while its whole node is still overridden."""
     if request.state is not None:
         return
-    for node, role in _matching(request.pattern, _with_overridden(roles, overrides)):
+    for node, role in matching(request.pattern, _with_overridden(roles, overrides)):
         if role is not None and (node, None) in overrides:
             state = overrides[node, None].state
             command = shlex.join(["rrdns", "node", "auto", node])
@@ -150,17 +150,23 @@ def _without(overrides: Overrides, places: Iterable[Place]) -> dict[Place, Overr
 def _with_overridden(
     roles: Mapping[str, Sequence[str]], overrides: Overrides
 ) -> dict[str, Sequence[str]]:
-    matching = dict(roles)
+    known = dict(roles)
     for node, role in overrides:
         own = () if role is None else (role,)
-        matching[node] = tuple(dict.fromkeys((*matching.get(node, ()), *own)))
-    return matching
+        known[node] = tuple(dict.fromkeys((*known.get(node, ()), *own)))
+    return known
 
 
 # --- Matching node and role patterns ----------------------------------------------------------
 
 
-def _matching(pattern: str, roles: Mapping[str, Sequence[str]]) -> list[Place]:
+def covers(places: Collection[Place], member: Member) -> bool:
+    """Return whether a host's member is one of these nodes or roles."""
+    return (member.node, None) in places or (member.node, member.role) in places
+
+
+def matching(pattern: str, roles: Mapping[str, Sequence[str]]) -> list[Place]:
+    """Return the nodes or roles that NAME[/ROLE] matches. Raises NoSuchNodeError."""
     name, slash, role = pattern.partition("/")
     # A host with directly listed addresses is known by its name without the final dot.
     wanted = name.removesuffix(".")

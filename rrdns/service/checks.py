@@ -20,6 +20,8 @@ from rrdns.web.words import since_text
 _FIRST_ROUND_SECONDS = 5.0
 # Interval for saving the times of the last checks. A changed verdict is saved sooner.
 _SAVE_SECONDS = 15.0
+# How long a command waits for the verdicts to be saved if the disk hangs.
+_DISK_SECONDS = 5.0
 
 
 class NodeChecks(Component):
@@ -82,6 +84,10 @@ class NodeChecks(Component):
                 if held is not None and forced.get(member.target.key) is not Verdict.DOWN:
                     forced[member.target.key] = held[1].state
         self.checks.set_overrides(forced)
+
+    async def save(self) -> str | None:
+        """Wait until the current states are saved, if they ever are; return the error, or None."""
+        return None if self._saver is None else await self._saver.save_within(_DISK_SECONDS)
 
     def troubles(self) -> Iterable[str]:
         """Yield the errors that prevent health checks from running; down nodes are not listed."""

@@ -20,6 +20,7 @@ from rrdns.service.lists import DomainLists
 from rrdns.service.overrides import OperatorOverrides
 from rrdns.service.publisher import Publisher
 from rrdns.service.reloads import Reloads
+from rrdns.service.resets import NodeResets
 from rrdns.service.serials import ZoneSerials
 from rrdns.service.state_directory import StateDirectory
 from rrdns.web.view import View
@@ -43,6 +44,7 @@ class Context:
     reloads: Reloads
     overrides: OperatorOverrides
     checking: NodeChecks
+    resets: NodeResets
     answers: Answers
     features: "RunningFeatures"
     view: Callable[[], View]

@@ -1,10 +1,10 @@
 """Records the history after each publish, and saves it in the background."""
 
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from contextlib import AsyncExitStack
 
-from rrdns.health.history import History
+from rrdns.health.history import History, Place
 from rrdns.health.history_recorder import HistoryRecorder
 from rrdns.health.state import TargetState
 from rrdns.model.targets import TargetKey, Verdict
@@ -52,6 +52,12 @@ class RecordedHistory(Component):
             )
             self._saver.start(stack)
         self._publisher.listen(self._on_publish)
+
+    def record_reset(self, places: Iterable[Place], reason: str) -> None:
+        """Record that an operator has reset these addresses."""
+        self.recorder.record_reset(places, reason, self._now())
+        if self._saver is not None:
+            self._saver.note_change()
 
     def _on_publish(self, _before: Table, after: Table) -> None:
         if self.recorder.record(after.snapshot, self._now()) and self._saver is not None:

@@ -285,14 +285,7 @@ class OperatorOverrides(Component):
 
     async def _save(self) -> str | None:
         """Save the active overrides; return None on success, else the reason for the failure."""
-        if self._saver is None:
-            return NOT_KEPT
-        try:
-            async with asyncio.timeout(_SAVE_SECONDS):
-                error_text = await self._saver.save()
-        except TimeoutError:
-            return f"{self._saver.path} was not written within {_SAVE_SECONDS:g} s"
-        return None if error_text is None else f"{self._saver.path}: {error_text}"
+        return NOT_KEPT if self._saver is None else await self._saver.save_within(_SAVE_SECONDS)
 
 
 def name_servers(config: Config) -> tuple[str, ...]:

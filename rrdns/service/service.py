@@ -44,6 +44,7 @@ from rrdns.service.overrides import OperatorOverrides, name_servers
 from rrdns.service.privileges import Privileges
 from rrdns.service.publisher import Inputs, Publisher
 from rrdns.service.reloads import EVERYTHING, Reloads
+from rrdns.service.resets import NodeResets
 from rrdns.service.restart import PendingRestart
 from rrdns.service.serials import ZoneSerials
 from rrdns.service.state_directory import StateDirectory
@@ -152,6 +153,7 @@ class Service:
                 reloads=self.reloads,
                 overrides=overrides,
                 checking=self.checking,
+                resets=NodeResets(publisher, self.checking, self._history.record_reset),
                 answers=self.answers,
                 features=features,
                 view=self.view,

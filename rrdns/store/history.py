@@ -23,8 +23,14 @@ class HistoryFile:
     def save(self, history: History, alive_at: float) -> None:
         """Write the history, which is complete up to the time `alive_at`. Raises OSError."""
         head = as_text({"alive_at": alive_at, "complete_since": history.complete_since})
-        events, first_seen = _array(history.events), _array(history.first_seen.items())
-        text = f'{head.removesuffix("}")},\n"first_seen": {first_seen},\n"events": {events}}}\n'
+        arrays = {
+            "first_seen": _array(history.first_seen.items()),
+            "events": _array(one for one in history.events if one.subject.kind is not Kind.RESET),
+            # After a downgrade to 0.4.0, a new kind among the events would invalidate the file.
+            "resets": _array(one for one in history.events if one.subject.kind is Kind.RESET),
+        }
+        members = "".join(f',\n"{key}": {array}' for key, array in arrays.items())
+        text = f"{head.removesuffix('}')}{members}}}\n"
         with guard(self.path).writing():
             replace_file(self.path, text)
 
@@ -42,7 +48,7 @@ def _array(rows: Iterable[object]) -> str:
 def _history(document: Mapping[str, Any]) -> tuple[History, float]:
     complete_since = document["complete_since"]
     history = History(
-        tuple(map(_event, document["events"])),
+        tuple(map(_event, [*document["events"], *document.get("resets", ())])),
         {_place(place): _seconds(since) for place, since in document["first_seen"]},
         None if complete_since is None else _seconds(complete_since),
     )

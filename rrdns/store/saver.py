@@ -83,6 +83,15 @@ class Saver(Generic[T]):
         self.note_change()
         return await done
 
+    async def save_within(self, seconds: float) -> str | None:
+        """Like `save`, but give up waiting for a disk that hangs; the error names the file."""
+        try:
+            async with asyncio.timeout(seconds):
+                error_text = await self.save()
+        except TimeoutError:
+            return f"{self.path} was not written within {seconds:g} s"
+        return None if error_text is None else f"{self.path}: {error_text}"
+
     async def _finish(self, task: "asyncio.Task[None]") -> None:
         task.cancel()
         if self._is_dirty or self._regular_seconds is not None:

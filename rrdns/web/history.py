@@ -102,7 +102,9 @@ def entry(event: Event, now: float) -> Document:
 def columns(event: Mapping[str, Any]) -> tuple[str, str, str, str, str]:
     """Return the start, duration, kind, subject and reason of a history event as text."""
     length = left_text(event["duration"])
-    if event["end"] is None:
+    if event["kind"] == Kind.RESET:
+        length = "-"
+    elif event["end"] is None:
         length += ", ongoing"
     elif event["interrupted"]:
         length = f"at least {length}"

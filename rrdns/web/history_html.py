@@ -27,6 +27,7 @@ _STYLES: Final = {
     Kind.FAIL_OPEN: ("down", "failing open"),
     Kind.DEGRADED: ("down", "degraded"),
     Kind.NOT_RUNNING: ("soft", "no data"),
+    Kind.RESET: ("forced", "reset"),
 }
 
 

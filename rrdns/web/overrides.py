@@ -35,7 +35,7 @@ def read_override(pattern: str, body: bytes) -> OverrideRequest:
             "`for` is valid only with the states `down` and `up`, because `auto` clears an"
             " override immediately"
         )
-    return OverrideRequest(pattern, _STATES[state], seconds, _reason(reason))
+    return OverrideRequest(pattern, _STATES[state], seconds, read_reason(reason))
 
 
 def read_seconds(value: Any, read: Reader = _read_duration) -> float:
@@ -50,7 +50,8 @@ def read_seconds(value: Any, read: Reader = _read_duration) -> float:
     return seconds
 
 
-def _reason(value: Any) -> str:
+def read_reason(value: Any) -> str:
+    """Return the text under the key "reason" of a request body; raises ValueError."""
     if value is None:
         return ""
     if not isinstance(value, str):

@@ -43,7 +43,7 @@ TIME_LIMITS = {
     "server.udp": ["_DRAIN_SECONDS"],
     "service.accepted": ["_VERIFY_SECONDS"],
     "service.answers": ["_CHECK_SECONDS"],
-    "service.checks": ["_FIRST_ROUND_SECONDS"],
+    "service.checks": ["_FIRST_ROUND_SECONDS", "_DISK_SECONDS"],
     "service.first_fetch": ["_SECONDS"],
     "service.lists": ["_FIRST_SECONDS"],
     "service.overrides": ["_SAVE_SECONDS", "_PUBLISH_SECONDS"],

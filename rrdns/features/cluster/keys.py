@@ -72,6 +72,10 @@ class Keys(NamedTuple):
         """Return the key of the latest override for `place`: ``NODE`` or ``NODE/ROLE``."""
         return f"{self.root}orders/{place}"
 
+    def reset(self, token: str) -> str:
+        """Return the key of one `rrdns node reset`; the members' replies are below it."""
+        return f"{self.root}resets/{token}"
+
     def split(self, key: str) -> tuple[str, str]:
         """Split a key into its kind, such as ``votes``, and the remaining path."""
         kind, _, rest = key.removeprefix(self.root).partition("/")

@@ -49,6 +49,9 @@ class Listener(Protocol):
     def on_override(self, place: Place, record: Record) -> None:
         """Apply an override that an operator set on another member."""
 
+    def on_reset(self, token: str, request: bytes) -> None:
+        """Reset a node, because an operator asked a member to."""
+
 
 class Membership:
     """This server's membership in a cluster; `run` maintains it until cancelled.
@@ -347,6 +350,9 @@ class Membership:
             # Wake the task that writes to etcd. It publishes the revision up to which this member
             # has applied overrides, and restores an override whose key was deleted.
             self._to_write.set()
+        elif kind == "resets":
+            if event.item is not None and "/" not in rest:
+                self._listener.on_reset(rest, event.item.value)
         elif kind == "wakes":
             target = read_target(rest)
             if event.item is not None and target and event.item.value != self.name.encode():

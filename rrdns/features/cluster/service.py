@@ -24,18 +24,21 @@ from rrdns.health.state import TargetState
 from rrdns.model.assessment import Assessments
 from rrdns.model.settings import Config
 from rrdns.model.targets import TargetKey, Verdict
+from rrdns.process.tasks import Tasks
 from rrdns.selection.overrides import Change, OverrideResult, Place
 from rrdns.service.checks import NodeChecks
 from rrdns.service.component import Component
 from rrdns.service.features import Context
 from rrdns.service.overrides import OperatorOverrides
 from rrdns.service.publisher import Publisher
+from rrdns.service.resets import NodeResets, ResetRequest
 from rrdns.store.saver import Saver
 from rrdns.web.feature_status import FeatureStatus
 
 if TYPE_CHECKING:
     from rrdns.features.cluster.membership import Membership
     from rrdns.features.cluster.overrides import SharedOverrides
+    from rrdns.features.cluster.resets import Reply
 
 _log = logging.getLogger("rrdns.cluster")
 
@@ -55,6 +58,7 @@ def create(context: Context) -> "ClusterMember":
         context.checking,
         context.overrides,
         lambda: context.state_directory.file(SharedOverridesFile),
+        context.resets,
     )
 
 
@@ -67,7 +71,10 @@ class ClusterMember(Component):
         checking: NodeChecks,
         operator_overrides: OperatorOverrides,
         open_file: Callable[[], SharedOverridesFile | None],
+        resets: NodeResets | None = None,
     ) -> None:
+        self._resets = resets
+        self._resetting = Tasks()
         self._publisher = publisher
         self._checks = checking.checks
         self._operator_overrides = operator_overrides
@@ -146,6 +153,7 @@ class ClusterMember(Component):
 
     def _quit(self) -> None:
         self._membership = self._operator_overrides.share = None
+        self._resetting.cancel()
         for task in self._tasks:
             task.cancel()
 
@@ -349,6 +357,23 @@ class ClusterMember(Component):
         return SavedOverrides(
             dict(overrides.applied), dict(overrides.synced), dict(overrides.revisions)
         )
+
+    # --- passing resets on ----------------------------------------------------------------------
+
+    async def send_reset(self, request: ResetRequest) -> Mapping[str, "Reply"]:
+        """Ask the other members to reset a node, and return their replies by name."""
+        if self._membership is None:
+            return {}
+        from rrdns.features.cluster.resets import send
+
+        return await send(self._membership, request, self._left(0.0))
+
+    def on_reset(self, token: str, request: bytes) -> None:
+        """Reset a node as a request in etcd asks, and reply."""
+        from rrdns.features.cluster.resets import carry_out
+
+        if self._membership is not None and self._resets is not None:
+            self._resetting.start(carry_out(self._membership, self._resets, token, request))
 
     # --- the cluster state for the HTTP endpoints -----------------------------------------------
 

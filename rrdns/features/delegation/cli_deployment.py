@@ -12,9 +12,9 @@ from rrdns.features.alerts.url_files import file_problems
 from rrdns.features.cluster.model import CLUSTER
 from rrdns.features.delegation.expected import Expected
 from rrdns.features.delegation.report import Code, Finding, PassedCheck, Result, SkippedCheck
-from rrdns.features.peers.drains import is_secondary
 from rrdns.features.peers.model import PEERS
 from rrdns.features.peers.protocol import NoReplyError, PeerClient, PeerError
+from rrdns.features.peers.servers import is_secondary
 from rrdns.model.endpoints import Endpoint
 from rrdns.model.errors import Severity
 from rrdns.model.names import ROOT

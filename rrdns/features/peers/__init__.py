@@ -1,10 +1,11 @@
 """The other name servers of our zones (`peers`): compares answers, and passes drains on.
 
 The component queries each peer regularly and after each override or reload. It receives the
-signed requests of peers through `Answers.set_peer_handler`. `rrdns compare`, `node drain` and
-`node undrain` load the feature even without the key.
+signed requests of peers through `Answers.set_peer_handler`. `rrdns compare`, `node drain`,
+`node undrain` and `node reset` load the feature even without the key.
 
-To follow a drain, read `drains.py`, `protocol.py`, `listener.py` and `local_drains.py`.
+To follow a drain, read `drains.py`, `servers.py`, `protocol.py`, `listener.py`, `requests.py` and
+`local_drains.py`.
 """
 
 from typing import TYPE_CHECKING

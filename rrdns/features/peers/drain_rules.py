@@ -1,21 +1,18 @@
 """Decides from a snapshot whether a drain is safe, has taken effect, or is over."""
 
+import shlex
 from collections.abc import Collection, Iterator, Mapping
 
 from rrdns.health.check_state import CheckState
 from rrdns.health.state import TargetState
-from rrdns.model.hosts import Choice, Member
+from rrdns.model.conditions import Condition, condition_of
+from rrdns.model.hosts import Choice
 from rrdns.model.names import Name, to_text
 from rrdns.model.rrtypes import AAAA, A
 from rrdns.model.snapshot import Snapshot
-from rrdns.model.targets import Caution, CheckKind, Verdict
-from rrdns.selection.overrides import Place, override_of
+from rrdns.model.targets import CheckKind, Verdict
+from rrdns.selection.overrides import Place, covers, override_of
 from rrdns.web.check_results import result_sentence
-
-
-def covers(places: Collection[Place], member: Member) -> bool:
-    """Return whether a host's member is one of these nodes or roles."""
-    return (member.node, None) in places or (member.node, member.role) in places
 
 
 def choices_of(snapshot: Snapshot, places: Collection[Place]) -> Iterator[Choice]:
@@ -84,32 +81,42 @@ def drained(snapshot: Snapshot, places: Collection[Place]) -> Mapping[Place, boo
 def why_not_back(choice: Choice, state: TargetState, since: float) -> str | None:
     """Return why an address is not back in service after a drain, or None if it is.
 
-    `state` has this server's own results, which count only if they are newer than `since`.
+    Its condition decides, once this server's own checks (`state`) have run after `since`.
     """
-    if choice.override is not None and choice.override.state is Verdict.DOWN:
+    now = condition_of(choice)
+    if now is Condition.DRAINED:
         return choice.why
-    if state.assessment.is_unchecked and not state.owed:
-        # Do not wait for an address that this server cannot check, such as an IPv6 address on a
-        # server without IPv6.
+    if now is Condition.HELD_OUT:
+        return f"{choice.why}; {_advice(choice)}"
+    if now.is_usable:
+        return _undecided(state, since)
+    for kind, check in state.failed.items():
+        return f"fails the {kind} check: {_text(kind, check)}"
+    for kind in state.awaited:
+        check = state.checks[kind]
+        advice = f"; {_advice(choice)}" if kind in state.owed and check.last else ""
+        return f"has not passed the {kind} check: {_text(kind, check)}{advice}"
+    return choice.why
+
+
+def _advice(choice: Choice) -> str:
+    command = shlex.join(["rrdns", "node", "reset", choice.member.node])
+    return f"if the node was changed on purpose, run {command}"
+
+
+def _undecided(state: TargetState, since: float) -> str | None:
+    """Return which check may yet take a usable address out, because it has no fresh verdict."""
+    if state.fast.is_local or state.fast.verdict is Verdict.DOWN:
+        # No transaction follows: this server has no route, or a cluster has outvoted it.
         return None
-    # A failure that the cluster outvotes, and that predates the drain, is this server's own.
-    is_outvoted = choice.assessment.verdict is Verdict.UP and choice.override is None
     for kind, check in state.checks.items():
-        is_unfit = check.last is not None and check.last.is_unfit
-        has_failed = check.failures or is_unfit or check.verdict is Verdict.DOWN
-        if has_failed and not (is_outvoted and check.verdict is Verdict.DOWN):
+        if check.verdict is Verdict.DOWN:
+            continue
+        if check.is_confirming and not check.slowdown:
             return f"fails the {kind} check: {_text(kind, check)}"
-    for kind, check in state.checks.items():
-        is_old = kind not in state.failed and (check.last_at or 0.0) < since
-        if is_old and state.fast.verdict is not Verdict.DOWN:
+        if (check.last_at or 0.0) < since:
             return f"the {kind} check has not run since the drain ended"
-        if kind in state.owed:
-            return f"has not passed the {kind} check: {_text(kind, check)}"
-    for kind, warning in state.warnings:
-        if warning.caution in (Caution.UNFILTERED, Caution.CONTROL_REJECTED):
-            return f"fails the {kind} check: {warning.text}"
-    # A healthy standby (a higher tier, or weight 0) is back although it is not selected.
-    return choice.why if choice.is_held_out or not choice.assessment.counts_as_healthy else None
+    return None
 
 
 def doubts(state: TargetState) -> Iterator[str]:

@@ -11,9 +11,9 @@ from rrdns.dns.options import Asker
 from rrdns.dns.query import Query
 from rrdns.dns.responder import encode_response
 from rrdns.dns.tsig import Chain, check, refuse
-from rrdns.features.peers.local_drains import LocalDrains
 from rrdns.features.peers.model import PEERS
 from rrdns.features.peers.protocol import Message, PeerError, decode_request, encode_reply, tsig_key
+from rrdns.features.peers.servers import Call
 from rrdns.features.peers.tickets import Tickets
 from rrdns.model.rrtypes import FORMERR, NOTAUTH, REFUSED
 from rrdns.process.tasks import Tasks
@@ -27,12 +27,12 @@ _READ_ONLY = ("hello", "status")
 
 
 class PeerListener:
-    """Authenticates requests, and passes them to `drains`; create it on the main event loop."""
+    """Authenticates requests, and passes them to `call`; create it on the main event loop."""
 
-    def __init__(self, publisher: Publisher, drains: LocalDrains, tickets: Tickets) -> None:
+    def __init__(self, publisher: Publisher, call: Call, tickets: Tickets) -> None:
         self.tasks = Tasks()
         self._publisher = publisher
-        self._drains = drains
+        self._call = call
         self._tickets = tickets
         self._loop = asyncio.get_running_loop()
 
@@ -71,7 +71,7 @@ class PeerListener:
                 request.get("ticket"), str(request.get("id")), time.monotonic()
             ):
                 return {"error": "the request is a replay, or the server has just restarted"}
-            return await self._drains.call(request)
+            return await self._call(request)
         except (PeerError, ValueError) as error:
             return {"error": str(error)}
         except Exception:

@@ -9,12 +9,12 @@ from dataclasses import replace
 from typing import Final
 
 from rrdns.features.peers import drain_rules
-from rrdns.features.peers.protocol import Message, PeerError
+from rrdns.features.peers.protocol import Message
 from rrdns.model.abridged import abridged
+from rrdns.model.snapshot import Snapshot
 from rrdns.model.targets import TargetKey, Verdict
 from rrdns.prober.supervisor import Supervisor
 from rrdns.selection.overrides import (
-    NoSuchNodeError,
     OverrideRequest,
     Place,
     carried_out,
@@ -59,26 +59,6 @@ class LocalDrains:
         self._holder: str | None = None
         self._locked_until = 0.0
 
-    async def call(self, request: Message) -> Message:
-        """Carry out one step, and return its result. Raises PeerError."""
-        try:
-            match request["op"]:
-                case "hello":
-                    return {}
-                case "status":
-                    return self._status(request)
-                case "lock":
-                    return await self._lock(request)
-                case "apply":
-                    return await self.apply(request)
-                case "unlock":
-                    self._unlock(request)
-                    return {}
-                case other:
-                    raise PeerError(f"that server does not support the request {other!r}")
-        except (NoSuchNodeError, ValueError, KeyError, TypeError) as error:
-            raise PeerError(str(error)) from None
-
     def places(self, pattern: str) -> Collection[Place]:
         """Return the nodes or roles that match a pattern. Raises NoSuchNodeError."""
         roles = known_roles(self._publisher.config)
@@ -87,20 +67,25 @@ class LocalDrains:
             roles[node] = (*roles.get(node, ()), *filter(None, [role]))
         return carried_out({}, OverrideRequest(pattern, Verdict.DOWN), roles, 0.0).keys()
 
-    async def _lock(self, request: Message) -> Message:
+    async def lock(self, request: Message) -> Message:
+        """Take the lock if it is free, and name the hosts that the drain would leave empty."""
         now = time.monotonic()
         if self._holder not in (None, request["drain"]) and now < self._locked_until:
             return {"locked": False}
         places = self.places(request["node"])
         self._holder, self._locked_until = request["drain"], now + LOCK_SECONDS
         # An override that has just arrived from the cluster may not be in the snapshot yet.
+        hosts = drain_rules.endangered_hosts(await self._current_snapshot(), places)
+        return {"locked": True, "endangered": abridged(hosts, 4) if hosts else None}
+
+    async def _current_snapshot(self) -> Snapshot:
         with suppress(TimeoutError):
             async with asyncio.timeout(_PUBLISH_SECONDS):
                 await self._publisher.published()
-        hosts = drain_rules.endangered_hosts(self._publisher.table.snapshot, places)
-        return {"locked": True, "endangered": abridged(hosts, 4) if hosts else None}
+        return self._publisher.table.snapshot
 
-    def _unlock(self, request: Message) -> None:
+    def unlock(self, request: Message) -> None:
+        """Release the lock, if this drain holds it."""
         if self._holder == request["drain"]:
             self._holder = None
 
@@ -119,7 +104,7 @@ class LocalDrains:
             elif not has_arrived and self._overrides.saved != self._overrides.current:
                 result["warnings"] = ["this will not survive a restart"]
         finally:
-            self._unlock(request)
+            self.unlock(request)
         return {
             "changed": bool(result["changed"]),
             "changes": result["changed"] if request.get("details") else [],
@@ -144,23 +129,35 @@ class LocalDrains:
                 return f"{place_text(place)} is {'not' if is_drain else 'still'} drained"
         return None
 
-    def _status(self, request: Message) -> Message:
+    async def status(self, request: Message) -> Message:
         """Report why a node is not back in service; `failure` in the result is None if it is.
 
-        Each check must have run within the last `age` seconds.
+        Each check must have run within the last `age` seconds. `passed` says that all have passed.
         """
         places, since = self.places(request["node"]), time.monotonic() - float(request["age"])
         failures: list[str] = []
         warnings: dict[str, None] = {}
-        for choice in drain_rules.choices_of(self._publisher.table.snapshot, places):
+        # The snapshot must be no older than the states, or a new failure would look outvoted.
+        states = self._checks.states.copy()
+        choices = list(drain_rules.choices_of(await self._current_snapshot(), places))
+        for choice in choices:
             key = choice.member.target.key
-            state, place = self._checks.states[key], f"{choice.member.node} {key.address}"
+            place = f"{choice.member.node} {key.address}"
+            if (state := states.get(key)) is None or key not in self._checks.states:
+                return {"failure": f"{place}: a reload has just changed this address"}
             self._recheck(key, since)
             if (reason := drain_rules.why_not_back(choice, state, since)) is not None:
                 failures.append(f"{place}: {reason}")
             else:
                 warnings |= dict.fromkeys(f"{place}: {text}" for text in drain_rules.doubts(state))
-        return {"failure": next(iter(failures), None), "warnings": list(warnings)[:_MAX_LINES]}
+        is_checked = bool(choices) and all(
+            each.member.target.settings.intervals for each in choices
+        )
+        return {
+            "failure": next(iter(failures), None),
+            "warnings": list(warnings)[:_MAX_LINES],
+            "passed": is_checked and not failures and not warnings,
+        }
 
     def _recheck(self, key: TargetKey, since: float) -> None:
         """Run a target's checks once if no drain has just ended: it may have expired earlier."""

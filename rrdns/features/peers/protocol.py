@@ -93,7 +93,7 @@ class PeerClient:
         """Send a request with the latest ticket, and return the reply. Raises PeerError."""
         chain = Chain(self._key)
         query = chain.sign(encode_request({**request, "ticket": self._ticket}), int(time.time()))
-        seconds = _CHANGE_SECONDS if request["op"] == "apply" else _READ_SECONDS
+        seconds = _CHANGE_SECONDS if request["op"] in ("apply", "reset") else _READ_SECONDS
         signed = await exchange_over_tcp(query, self.endpoint, seconds)
         if signed is None:
             raise NoReplyError("no reply over TCP")
@@ -104,7 +104,8 @@ class PeerClient:
             parsed = read_reply(verified, TXT)
             ((rdata, _ttl),) = [] if parsed is None else records(parsed, TXT)
             reply = _object(joined_strings(rdata))
-            self.instance, _issued_at = self._ticket = reply["ticket"]
+            self._ticket = reply["ticket"]
+            self.instance, _issued_at = reply["ticket"]
         except (ValueError, KeyError, TypeError):
             raise PeerError("its reply is malformed") from None
         if "error" in reply:

@@ -1,10 +1,13 @@
-"""The commands that compare answers with other servers, and drain a node on all of them."""
+"""The commands that compare answers with other servers, and drain or reset a node on all."""
+
+from collections.abc import Awaitable
 
 from rrdns.config.document import Scalar
 from rrdns.config.scalars import resolver
 from rrdns.features.peers import COMPONENT
 from rrdns.features.peers.web import document
 from rrdns.model.errors import RefusedError
+from rrdns.model.node_reports import Report
 from rrdns.selection.overrides import NoSuchNodeError
 from rrdns.web.backend import Site
 from rrdns.web.replies import Reply, error_reply, json_reply
@@ -12,7 +15,7 @@ from rrdns.web.routes import Request, Routes
 
 
 def add_routes(routes: Routes, site: Site) -> None:
-    """Add `/api/v1/compare` and `/api/v1/drain` to the control socket."""
+    """Add `/api/v1/compare`, `/api/v1/drain` and `/api/v1/reset` to the control socket."""
     features = site.backend.features
 
     async def compare(request: Request) -> Reply:
@@ -28,16 +31,25 @@ def add_routes(routes: Routes, site: Site) -> None:
         return json_reply(answer)
 
     async def drain(request: Request) -> Reply:
-        body = await request.read()
-        try:
-            return json_reply(await (await features.require(COMPONENT)).drains.run(body))
-        except ValueError as error:
-            return error_reply(400, error)
-        except NoSuchNodeError as error:
-            return error_reply(404, error)
-        except RefusedError as error:
-            return error_reply(409, error)
+        peers = await features.require(COMPONENT)
+        return await _reply(peers.drains.run(await request.read()))
+
+    async def reset(request: Request) -> Reply:
+        peers = await features.require(COMPONENT)
+        return await _reply(peers.resets.run(await request.read()))
 
     if site.is_control:
         routes["GET", "/api/v1/compare"] = compare
         routes["POST", "/api/v1/drain"] = drain
+        routes["POST", "/api/v1/reset"] = reset
+
+
+async def _reply(command: Awaitable[Report]) -> Reply:
+    try:
+        return json_reply(await command)
+    except ValueError as error:
+        return error_reply(400, error)
+    except NoSuchNodeError as error:
+        return error_reply(404, error)
+    except RefusedError as error:
+        return error_reply(409, error)

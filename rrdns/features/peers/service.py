@@ -24,6 +24,9 @@ from rrdns.features.peers.drains import Drains
 from rrdns.features.peers.listener import PeerListener
 from rrdns.features.peers.local_drains import LocalDrains
 from rrdns.features.peers.model import PEERS, Kind, PeerState, PeerStatus
+from rrdns.features.peers.requests import carry_out
+from rrdns.features.peers.resets import Resets
+from rrdns.features.peers.servers import Servers
 from rrdns.features.peers.store import Opened, PeersFile
 from rrdns.features.peers.tickets import Tickets
 from rrdns.features.peers.watch import OpenDifference, PeerWatch
@@ -332,20 +335,23 @@ class PeerMonitor(Component):
 
 
 class Peers(PeerMonitor):
-    """The feature's component: compares answers, and exchanges drains with the peers."""
+    """The feature's component: compares answers, and exchanges drains and resets with the peers."""
 
     def __init__(self, context: Context, take_over: Callable[[], None]) -> None:
         open_file = partial(context.state_directory.file, PeersFile)
         super().__init__(context.publisher, take_over, open_file)
         self._answers = context.answers
         self._tickets = Tickets(secrets.token_hex(16))
-        self._local = LocalDrains(context.publisher, context.overrides, context.checking.checks)
-        self.drains = Drains(context, self._local, self._tickets.instance, self.difference)
+        local = LocalDrains(context.publisher, context.overrides, context.checking.checks)
+        self._call = partial(carry_out, local, context.resets)
+        servers = Servers(context, self._call, self._tickets.instance, self.difference)
+        self.drains = Drains(local, servers)
+        self.resets = Resets(context, servers)
 
     async def start(self, stack: AsyncExitStack) -> None:
         """Start comparing, and accept the requests of peers."""
         await super().start(stack)
-        listener = PeerListener(self._publisher, self._local, self._tickets)
+        listener = PeerListener(self._publisher, self._call, self._tickets)
         stack.callback(listener.tasks.cancel)
         stack.callback(self._answers.set_peer_handler, None)
         self._answers.set_peer_handler(listener.receive)

@@ -2,17 +2,35 @@
 
 from collections.abc import Iterator, Sequence
 from html import escape
-from typing import Any
+from typing import TypedDict
 
 from rrdns.features.peers.model import PeerState, PeerStatus
 from rrdns.model.endpoints import Endpoint
 from rrdns.web.feature_status import FeatureMetric, FeatureStatus
 from rrdns.web.html_table import html_table, state_html
 
-Document = dict[str, Any]
-
 _SHOWN = 20
 _STATE_TEXTS = {"same": "in sync", "differs": "out of sync", "silent": "not responding"}
+
+
+class DifferenceEntry(TypedDict):
+    """A `Difference` in the status."""
+
+    kind: str
+    name: str
+    here: str
+    there: str
+
+
+class PeerEntry(TypedDict):
+    """An entry of `other_servers` in the status; `state` is a `PeerState`."""
+
+    address: str
+    port: int
+    state: str
+    since: float
+    trouble: str | None
+    differences: list[DifferenceEntry]
 
 
 def status(peers: Sequence[PeerStatus]) -> FeatureStatus:
@@ -23,7 +41,7 @@ def status(peers: Sequence[PeerStatus]) -> FeatureStatus:
     )
 
 
-def document(server: PeerStatus) -> Document:
+def document(server: PeerStatus) -> PeerEntry:
     """Return the JSON entry of one peer."""
     return {
         "address": server.endpoint.address,
@@ -38,7 +56,7 @@ def document(server: PeerStatus) -> Document:
     }
 
 
-def table(entries: Sequence[Document]) -> Iterator[str]:
+def table(entries: Sequence[PeerEntry]) -> Iterator[str]:
     """Yield the table of the status page; nothing without other servers."""
     if not entries:
         return
@@ -47,15 +65,14 @@ def table(entries: Sequence[Document]) -> Iterator[str]:
     yield from html_table(headers, (row for entry in entries for row in _rows(entry)))
 
 
-def _rows(entry: Document) -> Iterator[Sequence[str]]:
+def _rows(entry: PeerEntry) -> Iterator[Sequence[str]]:
     server = escape(str(Endpoint(entry["address"], entry["port"])))
     colour = "up" if entry["state"] == PeerState.SAME else "down"
     state = state_html(colour, _STATE_TEXTS[entry["state"]])
-    differences = entry["differences"][:_SHOWN] or [
-        {"name": "", "here": "", "there": entry["trouble"] or ""}
-    ]
-    for each in differences:
-        yield server, state, *(escape(each[key]) for key in ("name", "here", "there"))
+    if not entry["differences"]:
+        yield server, state, "", "", escape(entry["trouble"] or "")
+    for each in entry["differences"][:_SHOWN]:
+        yield server, state, escape(each["name"]), escape(each["here"]), escape(each["there"])
 
 
 def metrics(peers: Sequence[PeerStatus] = ()) -> tuple[FeatureMetric, ...]:

@@ -1,0 +1,32 @@
+"""Carries out one request of a `rrdns node` command, from this server or from a peer."""
+
+from rrdns.features.peers.local_drains import LocalDrains
+from rrdns.features.peers.protocol import Message, PeerError
+from rrdns.selection.overrides import NoSuchNodeError
+from rrdns.service.resets import NodeResets, ResetRequest
+from rrdns.web.overrides import read_reason
+
+
+async def carry_out(drains: LocalDrains, resets: NodeResets, request: Message) -> Message:
+    """Return the result of a request. Raises PeerError."""
+    try:
+        match request["op"]:
+            case "hello":
+                return {"can_reset": True}
+            case "status":
+                return await drains.status(request)
+            case "lock":
+                return await drains.lock(request)
+            case "apply":
+                return await drains.apply(request)
+            case "unlock":
+                drains.unlock(request)
+                return {}
+            case "reset":
+                reason = read_reason(request["reason"])
+                wanted = ResetRequest(str(request["pattern"]), reason, str(request["token"]))
+                return (await resets.reset(wanted))._asdict()
+            case other:
+                raise PeerError(f"that server does not support the request {other!r}")
+    except (NoSuchNodeError, ValueError, KeyError, TypeError) as error:
+        raise PeerError(str(error)) from None

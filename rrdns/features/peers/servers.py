@@ -1,0 +1,166 @@
+"""The servers that take part in a `rrdns node` command: this one and its peers.
+
+Nothing is retried later: the report names each server that did not confirm.
+"""
+
+import asyncio
+import ipaddress
+import time
+from collections.abc import Awaitable, Callable, Collection, Iterable
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING, Final
+
+from rrdns.dns.client.own_addresses import is_this_one
+from rrdns.features.cluster import COMPONENT as CLUSTER
+from rrdns.features.peers.model import PEERS
+from rrdns.features.peers.protocol import Message, NoReplyError, PeerClient, PeerError
+from rrdns.model.abridged import abridged
+from rrdns.model.endpoints import Endpoint
+from rrdns.model.node_reports import Report
+from rrdns.model.settings import Config
+from rrdns.service.features import Context
+from rrdns.service.overrides import name_servers
+
+if TYPE_CHECKING:
+    from rrdns.features.cluster.service import ClusterMember
+
+Call = Callable[[Message], Awaitable[Message]]
+# Returns why a server's answers differ from ours for these nodes, or None if they do not.
+Compare = Callable[[Endpoint, Collection[str]], Awaitable[str | None]]
+
+# The time that a secondary gets to transfer the zone.
+FOLLOW_SECONDS: Final = 10.0
+_HERE: Final = "this server"
+_UNSIGNED: Final = "peers.secret_file is not set here: run the command on that server, too"
+_RETRY_SECONDS: Final = 0.2
+
+
+@dataclass(eq=False)
+class Server:
+    """A server that takes part in one command. After an `error`, it gets no more requests."""
+
+    name: str
+    call: Call | None
+    endpoint: Endpoint | None = None
+    instance: str = ""
+    error: str | None = None
+    is_silent: bool = False
+    reply: Message = field(default_factory=dict)
+
+    async def send(self, request: Message) -> None:
+        """Send a request, and keep its reply or its error."""
+        if self.call is not None and self.error is None:
+            try:
+                self.reply = await self.call(request)
+                self.error = self.reply.get("failure")
+            except PeerError as error:
+                self.reply, self.error = {}, str(error)
+                self.is_silent = isinstance(error, NoReplyError)
+
+
+class Servers:
+    """Reaches the servers of a command; `here` carries out a request on this one."""
+
+    def __init__(self, context: Context, here: Call, instance: str, compare: Compare) -> None:
+        self._context = context
+        self._here = here
+        self._instance = instance
+        self._compare = compare
+
+    @property
+    def cluster(self) -> "ClusterMember | None":
+        """The component of the cluster, or None if this server belongs to none."""
+        member = self._context.features.get(CLUSTER)
+        return None if member is None or member.cluster is None else member
+
+    @property
+    def _config(self) -> Config:
+        return self._context.publisher.config
+
+    async def greet(self, request: Message) -> list[Server]:
+        """Send a first request to all servers, and return them; this server comes first."""
+        config = self._config
+
+        async def greet(endpoint: Endpoint) -> Server:
+            if (secret := PEERS.of(config).secret) is None:
+                return Server(str(endpoint), None, endpoint, error=_UNSIGNED)
+            client = PeerClient(endpoint, secret)
+            server = Server(str(endpoint), client.call, endpoint)
+            await server.send(request)
+            server.instance = client.instance
+            return server
+
+        here = Server(_HERE, self._here, instance=self._instance)
+        await here.send(request)
+        others = (
+            each for each in PEERS.of(config).servers if not is_this_one(each, config.server.listen)
+        )
+        # Remove duplicates by instance ID: a peer may be listed under several addresses, and this
+        # server may be listed under its NAT address.
+        servers = {here.instance: here}
+        for peer in await asyncio.gather(*map(greet, others)):
+            servers.setdefault(peer.instance or peer.name, peer)
+        return list(servers.values())
+
+    async def confirm_by_answers(
+        self, servers: Iterable[Server], nodes: Collection[str], seconds: float, *, is_shared: bool
+    ) -> None:
+        """Confirm a change by DNS queries, for the peers that do not accept signed requests.
+
+        This applies only to peers that receive the change through etcd or by zone transfer.
+        """
+        until = time.monotonic() + seconds
+
+        async def confirm(server: Server, endpoint: Endpoint) -> None:
+            while True:
+                server.error = await self._compare(endpoint, nodes)
+                if server.error is None or time.monotonic() >= until:
+                    return
+                await asyncio.sleep(_RETRY_SECONDS)
+
+        await asyncio.gather(
+            *(
+                confirm(server, server.endpoint)
+                for server in servers
+                if server.endpoint is not None and not server.instance and not server.is_silent
+                if is_shared or is_secondary(self._config, server.endpoint)
+            )
+        )
+
+    def unreached(self, peers: Collection[Server]) -> list[str]:
+        """Return a warning if the zones have other name servers, which no command can reach."""
+        if self.cluster is not None or peers or not (names := name_servers(self._config)):
+            return []
+        listed = abridged(names, 4)
+        return [f"no peers are configured: run this command on each name server ({listed})"]
+
+
+def is_secondary(config: Config, server: Endpoint) -> bool:
+    """Return whether a server gets our zones, and so our drains, by zone transfer."""
+    entries = () if config.transfers is None else config.transfers.secondaries
+    address = ipaddress.ip_address(server.address)
+    # Match only single addresses. An entry without a port is a network, which may also contain
+    # rrdns peers that are not secondaries.
+    return any(each.port == server.port and address in each.network for each in entries)
+
+
+async def send(servers: Iterable[Server], request: Message) -> None:
+    """Send a request to these servers at the same time."""
+    await asyncio.gather(*(server.send(request) for server in servers))
+
+
+def report(servers: Collection[Server]) -> Report:
+    """Return what the servers have replied to their last request."""
+    return {
+        "ok": all(server.error is None for server in servers),
+        "changed": any(server.reply.get("changed") for server in servers),
+        "servers": [
+            {"server": each.name, "confirmed": each.error is None, "error": each.error}
+            for each in servers
+        ],
+        "warnings": [
+            line if server.name == _HERE else f"{server.name}: {line}"
+            for server in servers
+            for line in server.reply.get("warnings", ())
+        ],
+    }
