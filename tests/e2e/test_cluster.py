@@ -301,3 +301,27 @@ def test_of_three_drains_at_once_one_is_refused(lab: Cluster) -> None:
         assert {each["node"] for each in member.status()["overrides"]} == drained
     assert node("ns2", "undrain", "server*", "--wait") == 0
     lab.wait_until_all()
+
+
+def test_a_reset_reaches_every_member_once(lab: Cluster) -> None:
+    lab.wait_until_well()
+    done = rrdns("-c", str(lab.path("ns2")), "node", "reset", "server1")
+    assert done.returncode == 0, done.stderr
+    assert "server1: reset confirmed by this server, ns1, ns3" in done.stdout
+    for name in MEMBERS:
+        assert rrdns("-c", str(lab.path(name)), "history").stdout.count(" reset ") == 1
+    lab.wait_until_well()
+
+
+@pytest.mark.slow
+def test_a_reset_names_a_member_that_does_not_reply(lab: Cluster) -> None:
+    lab.wait_until_well()
+    lab.servers["ns3"].send(signal.SIGSTOP)
+    try:
+        done = rrdns("-c", str(lab.path("ns1")), "node", "reset", "server2")
+    finally:
+        lab.servers["ns3"].send(signal.SIGCONT)
+    assert done.returncode == 1
+    assert "reset confirmed by this server, ns2\n" in done.stdout
+    assert "server2: ns3 did not confirm the reset: " in done.stderr
+    lab.wait_until_well()

@@ -1,4 +1,4 @@
-"""`rrdns node drain` and `undrain` between real servers."""
+"""`rrdns node drain`, `undrain` and `reset` between real servers."""
 
 import json
 import re
@@ -118,6 +118,20 @@ def test_each_peer_that_does_not_confirm_is_named(tmp_path: Path) -> None:
         }
         assert [len(servers.addresses(number)) for number in range(3)] == [2, 3, 3]
         assert len(_unconfirmed(servers.node(2, "drain", "server1")[1])) == 3
+
+
+def test_a_reset_reaches_all_peers_and_names_those_that_it_does_not(tmp_path: Path) -> None:
+    servers = Servers(tmp_path, 3)
+    with serving(servers.paths[0]), serving(servers.paths[1]):
+        code, report = servers.node(0, "reset", "server[12]", "--reason", "rebuilt")
+        assert (code, report["changed"]) == (1, True)
+        assert _unconfirmed(report) == {servers.names[2]: "no reply over TCP"}
+        for path in servers.paths[:2]:
+            events = json.loads(rrdns("-c", str(path), "history", "--json").stdout)["events"]
+            assert [(each["kind"], each["node"], each["reason"]) for each in events] == [
+                ("reset", "server1", "rebuilt"),
+                ("reset", "server2", "rebuilt"),
+            ]
 
 
 def test_a_request_cannot_be_replayed(tmp_path: Path) -> None:

@@ -40,6 +40,7 @@ def test_node_completes_the_override_targets(config_path: Path) -> None:
     own = "mx4: {addresses: [203.0.113.10]}"
     config_path.write_text(text.replace("mx1: {role", f"{own}\n      mx1: {{role", 1))
     assert _complete(config_path, "node", "d") == ["down", "drain"]
+    assert _complete(config_path, "node", "r") == ["reset"]
     assert _complete(config_path, "node", "down", "") == ["server1", "server2", "mx4.example.com"]
     assert _complete(config_path, "node", "auto", "server2/") == [
         "server2/primary",

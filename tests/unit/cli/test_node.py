@@ -1,5 +1,6 @@
 """Tests `rrdns node`: its requests to the running server, and its output."""
 
+import json
 from typing import Any
 
 import pytest
@@ -143,3 +144,50 @@ def test_the_other_servers_need_the_same(rrdns: Rrdns, stub: ControlStub) -> Non
         " rrdns node down server1 --reason 'new disks'",
         "[::1]:53 is not responding: run there: rrdns node down server1 --reason 'new disks'",
     ]
+
+
+def _report(**more: Any) -> tuple[int, dict[str, Any]]:
+    here = {"server": "this server", "confirmed": True, "error": None}
+    report = {"ok": True, "changed": True, "changes": [], "ttl": 1, "warnings": []}
+    return 200, {**report, "servers": [here], **more}
+
+
+@pytest.mark.parametrize(
+    ("action", "was", "override", "start"),
+    [
+        ("drain", None, {**DOWN, "until": None}, "server1 is drained: new disks\n"),
+        ("drain", None, DOWN, "server1 is drained for 90m, until "),
+        ("undrain", DOWN, None, "server1 is no longer drained (after "),
+        ("undrain", {**DOWN, "state": "up"}, None, "server1 is no longer forced up (after "),
+    ],
+)
+def test_a_drain_is_called_a_drain(
+    rrdns: Rrdns, stub: ControlStub, action: str, was: Any, override: Any, start: str
+) -> None:
+    change = {"node": "server1", "role": None, "was": was, "override": override}
+    stub.replies["POST", "/api/v1/drain"] = _report(changes=[change])
+    assert rrdns("node", action, "server1").stdout.startswith(start)
+
+
+@pytest.mark.parametrize("passed", [True, False])
+def test_only_a_node_that_passed_its_checks_is_called_healthy(
+    rrdns: Rrdns, stub: ControlStub, passed: bool
+) -> None:
+    stub.replies["POST", "/api/v1/drain"] = _report(passed=passed)
+    result = rrdns("node", "undrain", "server1", "--wait")
+    assert (result.exit_code, "healthy" in result.stdout) == (0, passed)
+
+
+def test_a_reset_says_what_happens_to_each_address(rrdns: Rrdns, stub: ControlStub) -> None:
+    addresses = [
+        {"node": "server1", "address": "192.0.2.1", "condition": "pending"},
+        {"node": "server1", "address": "2001:db8::1", "condition": "drained"},
+    ]
+    stub.replies["POST", "/api/v1/reset"] = _report(addresses=addresses)
+    assert rrdns("node", "reset", "server1").stdout.splitlines() == [
+        "server1 192.0.2.1 is reset; it returns to DNS once it has passed its checks",
+        "server1 2001:db8::1 is reset; it is still drained",
+        "server1: reset confirmed by this server",
+    ]
+    assert json.loads(rrdns("node", "reset", "server1", "--json").stdout)["addresses"] == addresses
+    assert rrdns("node", "reset", "server1", "--for", "1h").exit_code == 2

@@ -129,6 +129,21 @@ def test_a_minute_shows_its_most_serious_event():
     assert [each.kind for each in timeline[-3:]] == [None, Kind.DRAIN, Kind.OUTAGE]
 
 
+def test_a_reset_is_an_event_but_leaves_the_timeline_alone():
+    recorded = recorder((0, snapshot(UP, UP)))
+    place = next(iter(recorded.history().first_seen))
+    before = recorded.history().timeline(place, 600)
+    recorded.record_reset([place], "rebuilt", 300)
+    [event] = recorded.history().events
+    assert (event.subject.kind, event.start, event.end, event.reason) == (
+        "reset",
+        300,
+        300,
+        "rebuilt",
+    )
+    assert recorded.history().timeline(place, 600) == before
+
+
 def test_a_clock_that_is_set_back_makes_no_negative_duration():
     recorded = recorder((5000, snapshot(DOWN)), (100, snapshot()))
     (event,) = recorded.history().events

@@ -1,5 +1,7 @@
 """Tests saving and loading the outage history in history.json."""
 
+import json
+
 import pytest
 
 from rrdns.health.history import SERVER_STOPPED, Event, History, Kind, Place, Subject
@@ -11,6 +13,7 @@ HISTORY = History(
         Event(Subject(Kind.OUTAGE, PLACE), 10.5, 70.0, 'said "}\n\udcff', True, 3, 20.0),
         Event(Subject(Kind.FAIL_OPEN, None, "mx1.example.com.", "ipv6"), 80.0),
         Event(SERVER_STOPPED, 1.0, 2.0),
+        Event(Subject(Kind.RESET, PLACE), 85.0, 85.0, "rebuilt"),
     ),
     {PLACE: 0.5},
     0.25,
@@ -21,6 +24,15 @@ HISTORY = History(
 def test_a_history_is_read_as_it_was_saved(tmp_path, history):
     HistoryFile(tmp_path).save(history, 90.0)
     assert HistoryFile(tmp_path).load() == (history, 90.0)
+
+
+def test_the_events_have_only_kinds_that_the_previous_release_can_read(tmp_path):
+    file = HistoryFile(tmp_path)
+    file.save(HISTORY, 90.0)
+    document = json.loads(file.path.read_text())
+    del document["resets"]
+    file.path.write_text(json.dumps(document))
+    assert file.load()[0].events == HISTORY.events[:-1]
 
 
 @pytest.mark.parametrize("start", ["NaN", "1e300", "-1", '"10"', "null"])

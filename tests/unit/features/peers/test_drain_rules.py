@@ -51,15 +51,40 @@ def objection(state, since=UNDRAINED_AT, **voted):
         (OK, DEFERS, "fails the transaction check: MAIL FROM deferred: 451 try later"),
         (GREYLISTED, DEFERS, "fails the transaction check"),
         (OK, GREYLISTED, "has not passed the transaction check"),
-        (OK, UNFILTERED, "fails the transaction check: accepted test spam"),
     ],
 )
 def test_the_objection_names_the_check(before, after, start):
     assert objection(after_drain(before, after)).startswith(start)
 
 
-def test_a_check_that_could_not_tell_before_either_is_only_a_warning():
-    state = after_drain(GREYLISTED, GREYLISTED)
+def test_a_check_that_is_owed_names_the_way_out():
+    assert objection(after_drain(OK, GREYLISTED)).endswith("run rrdns node reset node1")
+
+
+def test_a_flap_hold_names_the_way_out():
+    state = after_drain(OK, OK)
+    choice = Choice(MEMBER, state.assessment, False, "held out", is_held_out=True)
+    assert why_not_back(choice, state, UNDRAINED_AT).endswith("run rrdns node reset node1")
+
+
+def test_a_first_failure_is_awaited_although_the_node_is_still_up():
+    state = step(after_drain(OK, OK), CheckKind.TRANSACTION, DEFERS, 20.0, SETTINGS)
+    assert state.verdict is Verdict.UP
+    assert objection(state).startswith("fails the transaction check")
+
+
+def test_an_overloaded_node_that_stays_in_dns_is_back():
+    state = after_drain(OK, OK)
+    for _ in range(SETTINGS.fall):
+        state = step(state, CheckKind.FAST, ProbeResult(Reason.BUSY, "banner", 421), 20.0, SETTINGS)
+    choice = Choice(MEMBER, state.assessment, True, "overloaded", is_full=True)
+    assert why_not_back(choice, state, UNDRAINED_AT) is None
+    assert next(doubts(state)).startswith("fails the fast check")
+
+
+@pytest.mark.parametrize("result", [GREYLISTED, UNFILTERED])
+def test_a_node_that_the_server_keeps_without_a_pass_is_back_with_a_warning(result):
+    state = after_drain(GREYLISTED, result)
     [doubt] = doubts(state)
     assert objection(state) is None
     assert doubt.startswith("is back without passing the transaction check")

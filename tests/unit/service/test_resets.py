@@ -1,0 +1,109 @@
+"""Tests `rrdns node reset` in a running server, with simulated nodes."""
+
+import asyncio
+import json
+import logging
+from contextlib import asynccontextmanager
+
+import pytest
+from support.smtp.filter_node import FilterNode
+from support.stages.service import DEADLINE_SECONDS, set_up
+
+from rrdns.features.peers import COMPONENT
+from rrdns.health.history import Kind
+from rrdns.model.targets import Verdict
+from rrdns.selection.overrides import NoSuchNodeError, OverrideRequest
+from rrdns.store.verdicts import VerdictFile
+
+ADDRESSES = FIRST, SECOND, THIRD = "127.0.9.1", "127.0.9.2", "127.0.9.3"
+HEALTH = "transaction: {interval: 100ms, recipient: probe@customer.test, samples: [gtube, eicar]}"
+
+
+@asynccontextmanager
+async def running(directory):
+    """Yield a server whose three nodes have rejected both samples, and those nodes."""
+    async with set_up(directory) as stage:
+        filters = [FilterNode() for _ in ADDRESSES]
+        for address, node in zip(ADDRESSES, filters, strict=True):
+            await stage.peers.add(address, node)
+        stage.write(*ADDRESSES)
+        stage.path.write_text(stage.path.read_text().replace("check: ehlo", HEALTH))
+        async with stage.running(state_directory=str(directory)) as service:
+            states = service.checking.checks.states
+            await until(lambda: all(len(each.memory.refused) == 2 for each in states.values()))
+            yield stage, filters
+
+
+async def until(condition):
+    async with asyncio.timeout(DEADLINE_SECONDS):
+        while not condition():
+            await asyncio.sleep(0.02)
+
+
+async def until_answered(stage, *addresses):
+    async with asyncio.timeout(DEADLINE_SECONDS):
+        while await stage.addresses() != set(addresses):
+            await asyncio.sleep(0.02)
+
+
+async def reset(stage, **body):
+    peers = await stage.service.features.require(COMPONENT)
+    return await peers.resets.run(json.dumps(body).encode())
+
+
+async def test_a_node_whose_scanner_was_removed_returns_and_no_other(tmp_path, caplog):
+    caplog.set_level(logging.INFO)
+    async with running(tmp_path) as (stage, (first, second, _)):
+        first.replies["eicar"] = second.replies["eicar"] = "250 queued"
+        await until_answered(stage, THIRD)
+        report = await reset(stage, node="server1", reason="no scanner")
+        assert (report["ok"], report["changed"]) == (True, True)
+        assert [each["address"] for each in report["addresses"]] == [FIRST]
+        # The file is right as soon as the command returns, so even a crash cannot undo it.
+        saved = VerdictFile(tmp_path).restore(0.0, stage.service.view().unix_now)
+        assert {key.address for key in saved if "eicar" in saved[key].memory.refused} == {
+            SECOND,
+            THIRD,
+        }
+        await until_answered(stage, FIRST, THIRD)
+        events = stage.service.view().history.events
+        resets = [each for each in events if each.subject.kind is Kind.RESET]
+        assert [(each.subject.place.node, each.reason) for each in resets] == [
+            ("server1", "no scanner")
+        ]
+        assert f"event=node_reset node=server1 role=primary address={FIRST}" in caplog.text
+
+
+async def test_a_reset_removes_no_node_returns_no_dead_one_and_keeps_a_drain(tmp_path):
+    async with running(tmp_path) as (stage, (first, second, _)):
+        await stage.service.override(OverrideRequest("server3", Verdict.DOWN))
+        second.replies["greeting"] = "554 no"
+        await until_answered(stage, FIRST)
+        # No check gets a result from here on, so the answers show the reset alone.
+        first.delays["greeting"] = second.delays["greeting"] = 1000
+        report = await reset(stage, node="server*/primary")
+        assert [each["condition"] for each in report["addresses"]] == ["up", "pending", "drained"]
+        await stage.service.publisher.published()
+        assert await stage.addresses() == {FIRST}
+
+
+async def test_a_reset_that_cannot_be_saved_says_so(tmp_path, monkeypatch):
+    def fail(*_):
+        raise OSError(28, "No space left on device")
+
+    async with running(tmp_path) as (stage, _):
+        monkeypatch.setattr(VerdictFile, "save", fail)
+        assert (await reset(stage, node="server1"))["warnings"][0] == (
+            f"a restart may undo this reset: {tmp_path}/health.json: No space left on device"
+        )
+
+
+async def test_bad_requests_reset_nothing(tmp_path):
+    async with running(tmp_path) as (stage, _):
+        with pytest.raises(NoSuchNodeError, match="did you mean server1"):
+            await reset(stage, node="servr1")
+        with pytest.raises(ValueError, match="the body must be like"):
+            await reset(stage)
+        with pytest.raises(ValueError, match="one line"):
+            await reset(stage, node="server1", reason="two\nlines")
+        assert not stage.service.view().history.events
