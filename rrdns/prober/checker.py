@@ -59,8 +59,8 @@ class Checker:
                 self._scheduler.probe_now(target)
             case Overridden(overrides, at):
                 self._scheduler.set_overrides(overrides, at)
-            case Reset(targets, at):
-                self._scheduler.reset(targets, at)
+            case Reset(assessments, at):
+                self._scheduler.reset(assessments, at)
             case _:
                 self._watch(request)
 

@@ -59,9 +59,12 @@ class Overridden:
 
 @dataclass(frozen=True, slots=True)
 class Reset:
-    """The server's notice that an operator has reset these targets at the time `at`."""
+    """The server's notice that an operator has reset targets at the time `at`.
 
-    targets: tuple[TargetKey, ...]
+    `assessments` has, for each of them, the assessment that decided whether it was in DNS.
+    """
+
+    assessments: assessment.Assessments
     at: float
 
 

@@ -31,6 +31,7 @@ from rrdns.health.state import (
     with_fast,
 )
 from rrdns.health.watched import Passed, WatchedTarget
+from rrdns.model.assessment import Assessments
 from rrdns.model.targets import CheckKind, ProbeResult, Reason, Target, TargetKey, Verdict
 from rrdns.prober.agent_check import check_agent
 from rrdns.prober.certificate_check import probe_hosts
@@ -193,11 +194,12 @@ class Scheduler:
             watched = self._watched[key]
             self._enter(watched, overridden(watched.state, override, at, watched.target.settings))
 
-    def reset(self, keys: Iterable[TargetKey], at: float) -> None:
+    def reset(self, assessments: Assessments, at: float) -> None:
         """Forget the past of these targets, and run all their checks anew."""
-        for key in keys:
+        for key, assessment in assessments.items():
             watched = self._watched[key]
-            self._enter(watched, reset(watched.state, at, watched.target.settings))
+            state = replace(watched.state, assessment=assessment)
+            self._enter(watched, reset(state, at, watched.target.settings))
             self.check_anew(key)
 
     def check_anew(self, key: TargetKey) -> None:

@@ -11,14 +11,14 @@ import asyncio
 import logging
 import time
 from collections import Counter
-from collections.abc import Callable, Collection, Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress
 from dataclasses import replace
 
 from rrdns.health.events import describe_target
 from rrdns.health.isolation import Blindness, blindness
 from rrdns.health.state import TargetState, carried_over, expired, overridden, reset
-from rrdns.model.assessment import Assessment
+from rrdns.model.assessment import Assessment, Assessments
 from rrdns.model.targets import CheckKind, Reason, Target, TargetKey, Verdict
 from rrdns.prober.messages import Line, Overridden, ProbeNow, Report, Reset, Watch
 from rrdns.prober.reports import Reports
@@ -146,15 +146,18 @@ class Supervisor:
             self._reports.send(Overridden({key: overrides.get(key) for key in states}, now))
             self._enter(states)
 
-    def reset(self, keys: Collection[TargetKey]) -> None:
-        """Forget the past of these targets, here and in the checker, which checks them anew."""
-        now = time.monotonic()
-        states = {
-            target.key: reset(self.states[target.key], now, target.settings)
-            for target in self._watch.targets
-            if target.key in keys
-        }
-        self._reports.send(Reset(tuple(states), now))
+    def reset(self, assessments: Assessments) -> None:
+        """Forget the past of these targets, here and in the checker, which checks them anew.
+
+        The given assessments say which targets are in DNS, and stay there. A cluster's vote makes
+        them differ from this server's own.
+        """
+        now, states = time.monotonic(), {}
+        for target in self._watch.targets:
+            if target.key in assessments:
+                state = replace(self.states[target.key], assessment=assessments[target.key])
+                states[target.key] = reset(state, now, target.settings)
+        self._reports.send(Reset(assessments, now))
         self._enter(states)
 
     def probe_now(self, target: TargetKey, *, all_checks: bool = False) -> None:

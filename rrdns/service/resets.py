@@ -7,6 +7,7 @@ from collections.abc import Callable, Iterable
 from typing import Final, NamedTuple
 
 from rrdns.health.history import Place
+from rrdns.model.assessment import Assessments
 from rrdns.model.hosts import Member
 from rrdns.selection.overrides import covers, indexed_roles, matching
 from rrdns.service.checks import NodeChecks
@@ -36,16 +37,22 @@ class ResetResult(NamedTuple):
 
 
 class NodeResets:
-    """Makes the health checks forget the past of nodes; `record` adds that to the history."""
+    """Makes the health checks forget the past of nodes.
+
+    - `assessments` returns the assessments that count, which a cluster may have decided.
+    - `record` adds a reset to the history.
+    """
 
     def __init__(
         self,
         publisher: Publisher,
         checking: NodeChecks,
+        assessments: Callable[[], Assessments],
         record: Callable[[Iterable[Place], str], None],
     ) -> None:
         self._publisher = publisher
         self._checking = checking
+        self._assessments = assessments
         self._record = record
         self._tokens: deque[str] = deque(maxlen=_REMEMBERED_TOKENS)
 
@@ -62,7 +69,8 @@ class NodeResets:
         # A cluster member that is also a peer gets each request twice.
         if request.token not in self._tokens:
             self._tokens.append(request.token)
-            self._checking.checks.reset({member.target.key for member in members})
+            keys, assessments = {member.target.key for member in members}, self._assessments()
+            self._checking.checks.reset({key: assessments[key] for key in keys})
             places = list(map(Place.of, members))
             self._record(places, request.reason)
             for place in places:

@@ -153,7 +153,9 @@ class Service:
                 reloads=self.reloads,
                 overrides=overrides,
                 checking=self.checking,
-                resets=NodeResets(publisher, self.checking, self._history.record_reset),
+                resets=NodeResets(
+                    publisher, self.checking, self._assessments, self._history.record_reset
+                ),
                 answers=self.answers,
                 features=features,
                 view=self.view,

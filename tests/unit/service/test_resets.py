@@ -87,6 +87,20 @@ async def test_a_reset_removes_no_node_returns_no_dead_one_and_keeps_a_drain(tmp
         assert await stage.addresses() == {FIRST}
 
 
+async def test_a_node_that_a_cluster_keeps_in_dns_is_not_pending_after_a_reset(tmp_path):
+    async with running(tmp_path) as (stage, (first, *_)):
+        checks = stage.service.checking.checks
+        key = next(key for key in checks.states if key.address == FIRST)
+        first.replies["greeting"] = "554 no"
+        await until_answered(stage, SECOND, THIRD)
+        first.delays["greeting"] = 1000
+        checks.reset({key: checks.states[key].assessment._replace(verdict=Verdict.UP)})
+        here = checks.states[key]
+        await until(lambda: checks.states[key] is not here)
+        assert here.assessment.counts_as_healthy
+        assert checks.states[key].assessment.counts_as_healthy
+
+
 async def test_a_reset_that_cannot_be_saved_says_so(tmp_path, monkeypatch):
     def fail(*_):
         raise OSError(28, "No space left on device")
