@@ -68,7 +68,14 @@ class Reset:
     at: float
 
 
-Request = Watch | ProbeNow | Overridden | Reset
+@dataclass(frozen=True, slots=True)
+class Outvoted:
+    """The server's notice that the cluster has outvoted the latest outage of a target."""
+
+    target: TargetKey
+
+
+Request = Watch | ProbeNow | Overridden | Outvoted | Reset
 
 
 @dataclass(frozen=True, slots=True)
