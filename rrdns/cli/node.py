@@ -39,7 +39,7 @@ _STATES = ("down", "up", "auto", *_DRAINS, "reset")
 # Extra time to wait after a TTL has passed, because resolvers count TTLs in whole seconds.
 _CACHE_MARGIN_SECONDS = 1
 _AFTER_RESET: dict[str, str] = {
-    Condition.PENDING: "it returns to DNS once it has passed its checks",
+    Condition.PENDING: "it is pending until its checks have run anew",
     Condition.DRAINED: "it is still drained",
     Condition.AGENT_DRAINED: "its agent still drains it",
     Condition.FORCED_UP: "it is still forced up",
@@ -254,7 +254,7 @@ def _wait_until_back(
         )
         for line in report["warnings"]:
             result.warn(line)
-        if report.get("passed"):
+        if report.get("passed", report["ok"] and not report["warnings"]):
             result.say(f"{name}: healthy on all servers")
         elif report["ok"]:
             result.say(f"{name}: back in rotation on all servers, but not proved to work")

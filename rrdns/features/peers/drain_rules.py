@@ -1,6 +1,5 @@
 """Decides from a snapshot whether a drain is safe, has taken effect, or is over."""
 
-import shlex
 from collections.abc import Collection, Iterator, Mapping
 
 from rrdns.health.check_state import CheckState
@@ -12,7 +11,8 @@ from rrdns.model.rrtypes import AAAA, A
 from rrdns.model.snapshot import Snapshot
 from rrdns.model.targets import CheckKind, Verdict
 from rrdns.selection.overrides import Place, covers, override_of
-from rrdns.web.check_results import result_sentence
+from rrdns.web.causes import Cause, Past
+from rrdns.web.check_results import cause_of, result_sentence
 
 
 def choices_of(snapshot: Snapshot, places: Collection[Place]) -> Iterator[Choice]:
@@ -86,22 +86,27 @@ def why_not_back(choice: Choice, state: TargetState, since: float) -> str | None
     now = condition_of(choice)
     if now is Condition.DRAINED:
         return choice.why
-    if now is Condition.HELD_OUT:
-        return f"{choice.why}; {_advice(choice)}"
     if now.is_usable:
         return _undecided(state, since)
-    for kind, check in state.failed.items():
-        return f"fails the {kind} check: {_text(kind, check)}"
-    for kind in state.awaited:
-        check = state.checks[kind]
-        advice = f"; {_advice(choice)}" if kind in state.owed and check.last else ""
-        return f"has not passed the {kind} check: {_text(kind, check)}{advice}"
-    return choice.why
+    if now is Condition.HELD_OUT:
+        return Cause("held out because it is flapping", Past.DOUBT).with_advice(choice.member.node)
+    return (_obstacle(state) or Cause(choice.why)).with_advice(choice.member.node)
 
 
-def _advice(choice: Choice) -> str:
-    command = shlex.join(["rrdns", "node", "reset", choice.member.node])
-    return f"if the node was changed on purpose, run {command}"
+def _obstacle(state: TargetState) -> Cause | None:
+    """Return the first check that is down or has yet to pass, with its latest result."""
+    if not (kinds := [*state.failed, *state.awaited]):
+        return None
+    kind, last = kinds[0], state.checks[kinds[0]].last
+    if last is None:
+        return Cause(f"the {kind} check has no result yet")
+    why = cause_of(kind, last)
+    if last.reason.is_failure:
+        return Cause(f"fails the {kind} check: {why.text}", why.past)
+    if not last.cannot_tell:
+        return Cause(f"the {kind} check is recovering")
+    is_stuck = kind in state.failed or kind in state.owed
+    return Cause(f"has not passed the {kind} check: {why.text}", Past.DOUBT if is_stuck else None)
 
 
 def _undecided(state: TargetState, since: float) -> str | None:
@@ -128,5 +133,5 @@ def doubts(state: TargetState) -> Iterator[str]:
 
 
 def _text(kind: CheckKind, check: CheckState) -> str:
-    result = check.failure or check.last
+    result = check.last or check.failure
     return "no result yet" if result is None else result_sentence(kind, result)

@@ -2,35 +2,15 @@
 
 from collections.abc import Iterator, Sequence
 from html import escape
-from typing import TypedDict
 
 from rrdns.features.peers.model import PeerState, PeerStatus
 from rrdns.model.endpoints import Endpoint
+from rrdns.web.documents import PeerEntry
 from rrdns.web.feature_status import FeatureMetric, FeatureStatus
 from rrdns.web.html_table import html_table, state_html
 
 _SHOWN = 20
 _STATE_TEXTS = {"same": "in sync", "differs": "out of sync", "silent": "not responding"}
-
-
-class DifferenceEntry(TypedDict):
-    """A `Difference` in the status."""
-
-    kind: str
-    name: str
-    here: str
-    there: str
-
-
-class PeerEntry(TypedDict):
-    """An entry of `other_servers` in the status; `state` is a `PeerState`."""
-
-    address: str
-    port: int
-    state: str
-    since: float
-    trouble: str | None
-    differences: list[DifferenceEntry]
 
 
 def status(peers: Sequence[PeerStatus]) -> FeatureStatus:

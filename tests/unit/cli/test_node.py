@@ -185,7 +185,7 @@ def test_a_reset_says_what_happens_to_each_address(rrdns: Rrdns, stub: ControlSt
     ]
     stub.replies["POST", "/api/v1/reset"] = _report(addresses=addresses)
     assert rrdns("node", "reset", "server1").stdout.splitlines() == [
-        "server1 192.0.2.1 is reset; it returns to DNS once it has passed its checks",
+        "server1 192.0.2.1 is reset; it is pending until its checks have run anew",
         "server1 2001:db8::1 is reset; it is still drained",
         "server1: reset confirmed by this server",
     ]

@@ -58,13 +58,13 @@ def test_the_objection_names_the_check(before, after, start):
 
 
 def test_a_check_that_is_owed_names_the_way_out():
-    assert objection(after_drain(OK, GREYLISTED)).endswith("run rrdns node reset node1")
+    assert objection(after_drain(OK, GREYLISTED)).endswith("run `rrdns node reset node1`")
 
 
 def test_a_flap_hold_names_the_way_out():
     state = after_drain(OK, OK)
     choice = Choice(MEMBER, state.assessment, False, "held out", is_held_out=True)
-    assert why_not_back(choice, state, UNDRAINED_AT).endswith("run rrdns node reset node1")
+    assert why_not_back(choice, state, UNDRAINED_AT).endswith("run `rrdns node reset node1`")
 
 
 def test_a_first_failure_is_awaited_although_the_node_is_still_up():
