@@ -3,44 +3,24 @@
 import asyncio
 import ipaddress
 import sys
-from collections.abc import Mapping, Sequence
-from dataclasses import replace
-from typing import Any, NamedTuple
+from typing import Any
 
 import click
 
 from rrdns.cli import client
 from rrdns.cli.completion import complete_nodes
 from rrdns.cli.options import config_option, json_option, print_json
+from rrdns.cli.probe_states import first_states, server_entries
+from rrdns.cli.probe_summary import Forecast, forecast, summary
 from rrdns.config.files.loader import load
-from rrdns.health.state import new_state
 from rrdns.model.errors import RrdnsError
-from rrdns.model.targets import Check, CheckKind, Memory, ProbeResult, Target
-from rrdns.prober.agent_check import check_agent
-from rrdns.prober.certificate_check import probe_hosts
-from rrdns.prober.command_check import CommandRunner, check_command
-from rrdns.prober.helo_name import full_host_name
-from rrdns.prober.probe import Transcript
-from rrdns.prober.transaction_check import check_transaction
+from rrdns.model.targets import CheckKind, Target
+from rrdns.prober.single_run import CheckRun, run_once
 from rrdns.web.check_results import result_sentence
 from rrdns.web.targets import ConfiguredTargets, Subject, checked, read_document
 from rrdns.web.words import tested_text
 
 EXIT_FAILED = 1
-_TARGETS_AT_ONCE = 100
-
-
-class CheckRun(NamedTuple):
-    """The outcome and the transcript of one check."""
-
-    kind: CheckKind
-    result: ProbeResult
-    transcript: Transcript
-
-    @property
-    def has_failed(self) -> bool:
-        """Whether the node failed the check, or the fast check did not get through."""
-        return not self.result.ok if self.kind is CheckKind.FAST else self.result.reason.is_failure
 
 
 @click.command()
@@ -53,44 +33,56 @@ def probe(path: str, node: str, as_json: bool) -> None:
 
     NODE is a configured node, or a host with its own addresses. A configured ADDRESS is checked
     with its own settings, and any other ADDRESS with the defaults under `health`. Lines are marked
-    > for sent, < for received and * for remarks. A node fails for accepting a sample, or for
-    refusing the control message or the postmaster, only if the running server has seen it do
-    otherwise before.
+    > for sent, < for received and * for remarks. A summary says whether the server would keep each
+    address in DNS. The checks start from what the server remembers, and may probe other nodes for
+    comparison.
 
-    Exit 0: no check failed, 1: a check failed.
+    Exit 0: the server would keep every address in DNS, 1: it would not. A drain or an override does
+    not change the exit status.
 
     \b
     Examples: rrdns probe server1
               rrdns probe 192.0.2.11
     """
-    subjects = _find(_checked(path), node)
-    targets = [subject.target for subject in subjects]
-    runs = asyncio.run(run_checks(targets, client.status_if_running(path)))
-    results = list(zip(subjects, runs, strict=True))
-    failed = any(probed.has_failed for _, checks in results for probed in checks)
+    configured, state_directory = _checked(path)
+    subjects, status = _find(configured, node), client.status_if_running(path)
+    nodes = {subject.target: subject.node for subject in (*configured.subjects, *subjects)}
+    # Several roles can share one target. Probe it only once.
+    targets = list(dict.fromkeys(subject.target for subject in subjects))
+    states, entries = first_states(nodes, status, state_directory), server_entries(targets, status)
+    outcomes = dict(zip(targets, asyncio.run(run_once(targets, nodes, states)), strict=True))
+    addresses, lines = [], ["", "Summary"]
+    for subject in subjects:
+        outcome, entry = outcomes[subject.target], entries.get(subject.target)
+        decided = forecast(subject, outcome, entry)
+        addresses.append(_address_entry(subject, outcome.runs, decided))
+        lines += summary(subject, outcome, entry, decided)
+    is_kept = all(each["kept"] for each in addresses)
     if as_json:
-        print_json({"ok": not failed, "addresses": [_address_entry(*each) for each in results]})
+        print_json({"ok": is_kept, "addresses": addresses})
     else:
-        for subject, checks in results:
-            if not checks:
+        for subject in subjects:
+            if not outcomes[subject.target].runs:
                 click.echo(f"{subject}: not probed, because its health settings have `check: none`")
-            for probed in checks:
+            for probed in outcomes[subject.target].runs:
                 _show(subject, probed)
-    if failed:
+        click.echo("\n".join(lines))
+    if not is_kept:
         sys.exit(EXIT_FAILED)
 
 
-def _checked(path: str) -> ConfiguredTargets:
-    """Return the configured targets; if the file is invalid, get them from the running server."""
+def _checked(path: str) -> tuple[ConfiguredTargets, str | None]:
+    """Return the targets and the state directory; if the file is invalid, ask the server."""
     try:
-        return checked(load(path, tolerant=True).config)
+        config = load(path, tolerant=True).config
     except RrdnsError as error:
         try:
             document = client.fetch(client.find_server(path, warn=False), "/api/v1/targets")
         except RrdnsError:
             raise error from None
         client.warn_of_file(error)
-        return read_document(document)
+        return read_document(document), None
+    return checked(config), config.server.state_directory
 
 
 def _find(config: ConfiguredTargets, name: str) -> list[Subject]:
@@ -116,61 +108,14 @@ def _find_node(config: ConfiguredTargets, name: str) -> list[Subject]:
     return subjects
 
 
-async def run_checks(
-    targets: Sequence[Target], status: Mapping[str, Any] | None
-) -> list[list[CheckRun]]:
-    """Run all checks of each target once; `status` has what the running server remembers."""
-    memories = {
-        node["address"]: Memory(
-            refused=frozenset(node.get("refused_samples", ())),
-            control="control" in node.get("accepted_before", ()) or None,
-            postmaster="postmaster" in node.get("accepted_before", ()),
-        )
-        for node in (status["nodes"] if status else ())
-    }
-    helo = await asyncio.to_thread(full_host_name)
-    runner, at_once = CommandRunner(), asyncio.Semaphore(_TARGETS_AT_ONCE)
-
-    async def check(target: Target) -> list[CheckRun]:
-        async with at_once:
-            return await _check(target, helo, runner, memories.get(target.address, Memory()))
-
-    return await asyncio.gather(*map(check, targets))
-
-
-async def _check(
-    target: Target, helo: str | None, runner: CommandRunner, memory: Memory
-) -> list[CheckRun]:
-    settings = target.settings
-    probed = []
-    if settings.check is not Check.NONE:
-        lines: Transcript = []
-        result = await probe_hosts(target, helo=helo, transcript=lines)
-        probed.append(CheckRun(CheckKind.FAST, result, lines))
-    # As in the server, skip the transaction check if the fast check failed.
-    if settings.transaction and all(each.result.ok for each in probed):
-        lines = []
-        state = replace(new_state(settings, 0.0), memory=memory)
-        result = await check_transaction(target, state, helo, dict, lines)
-        result = result.suspected if result.suspected and result.by_memory else result
-        probed.append(CheckRun(CheckKind.TRANSACTION, result, lines))
-    if settings.agent:
-        lines = []
-        result = await check_agent(target, lines)
-        probed.append(CheckRun(CheckKind.AGENT, result, lines))
-    if settings.command:
-        lines = []
-        result = await check_command(target, runner, lines)
-        probed.append(CheckRun(CheckKind.COMMAND, result, lines))
-    return probed
-
-
-def _address_entry(subject: Subject, checks: list[CheckRun]) -> dict[str, Any]:
+def _address_entry(subject: Subject, checks: list[CheckRun], decided: Forecast) -> dict[str, Any]:
     return {
         "node": subject.node or None,
         "role": subject.role or None,
         "address": subject.target.address,
         "port": subject.target.settings.port,
+        "kept": decided.is_kept,
+        "reason": decided.reason,
         "checks": [_check_entry(probed) for probed in checks],
     }
 

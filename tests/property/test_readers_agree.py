@@ -6,7 +6,6 @@ from hypothesis import strategies as st
 from support.worlds.examples import for_examples
 from support.worlds.views import MONOTONIC_NOW, UNIX_NOW, host, make_view, member
 
-from rrdns.cli.probe import CheckRun
 from rrdns.features.delegation.cli_deployment import node_result
 from rrdns.features.delegation.report import Code, Finding, PassedCheck
 from rrdns.features.peers.drain_rules import choices_of, doubts, why_not_back
@@ -23,6 +22,7 @@ from rrdns.model.targets import (
     TransactionSettings,
     Verdict,
 )
+from rrdns.prober.single_run import CheckRun
 from rrdns.selection.snapshot import make_snapshot
 from rrdns.web.concerns import Level
 from rrdns.web.headline import headline

@@ -3,7 +3,7 @@
 import asyncio
 from collections.abc import Iterator
 
-from rrdns.cli.probe import CheckRun, run_checks
+from rrdns.cli.probe_states import first_states
 from rrdns.dns.client.direct import query_server
 from rrdns.dns.client.own_addresses import is_this_one
 from rrdns.features.alerts.model import ALERTS
@@ -21,6 +21,7 @@ from rrdns.model.names import ROOT
 from rrdns.model.rrtypes import SOA
 from rrdns.model.settings import Config
 from rrdns.model.targets import Caution, CheckKind, Reason, Target
+from rrdns.prober.single_run import CheckRun, run_once
 from rrdns.web.causes import cause
 from rrdns.web.check_results import cause_of
 from rrdns.web.documents import NodeEntry, Status
@@ -30,7 +31,8 @@ from rrdns.web.view import uses
 async def check_nodes(config: Config, status: Status | None) -> list[Result]:
     """Run all health checks once for each address, and add what the running server knows."""
     nodes = {use.target: use.node for use in uses(config)}
-    runs = await run_checks(list(nodes), status)
+    states = first_states(nodes, status, config.server.state_directory)
+    runs = [outcome.runs for outcome in await run_once(list(nodes), nodes, states)]
     entries = {(one["address"], one["port"]): one for one in (status["nodes"] if status else ())}
     results: list[Result] = []
     for (target, node), checks in zip(nodes.items(), runs, strict=True):

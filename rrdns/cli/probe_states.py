@@ -1,0 +1,97 @@
+"""The states from which `rrdns probe` and `rrdns doctor` start: what the server remembers."""
+
+import os
+import time
+from collections.abc import Collection
+from pathlib import Path
+
+from rrdns.health.check_state import CheckState
+from rrdns.health.state import TargetState, carried_over, configured, new_state
+from rrdns.model.assessment import Assessment
+from rrdns.model.targets import (
+    CONTROL,
+    Caution,
+    CheckKind,
+    CheckWarning,
+    Memory,
+    ProbeResult,
+    Reason,
+    Sample,
+    Target,
+    Verdict,
+)
+from rrdns.store.verdicts import VerdictFile
+from rrdns.web.documents import NodeEntry, ResultEntry, Status
+
+
+def server_entries(targets: Collection[Target], status: Status | None) -> dict[Target, NodeEntry]:
+    """Return the running server's entry for each target that it has."""
+    entries = status["nodes"] if status else []
+    # As in a reload, an address keeps its past when its port changes.
+    by_address = {entry["address"]: entry for entry in entries}
+    by_port = {(entry["address"], entry["port"]): entry for entry in entries}
+    return {
+        target: by_port.get((target.address, target.settings.port), by_address[target.address])
+        for target in targets
+        if target.address in by_address
+    }
+
+
+def first_states(
+    targets: Collection[Target], status: Status | None, state_directory: str | None
+) -> dict[Target, TargetState]:
+    """Return each target's state in the running server, or else in one that started now."""
+    now = time.monotonic()
+    if status is None:
+        file = None if state_directory is None else VerdictFile(Path(state_directory))
+        saved = file.restore(now, time.time()) if file and os.access(file.path, os.R_OK) else {}
+        by_key = carried_over(saved, targets, now, is_reload=False)
+        return {each: configured(by_key[each.key], each.settings, now) for each in targets}
+    states = {target: new_state(target.settings, now, is_pending=True) for target in targets}
+    for target, entry in server_entries(targets, status).items():
+        states[target] = configured(_state(entry, now), target.settings, now)
+    return states
+
+
+def _state(entry: NodeEntry, now: float) -> TargetState:
+    refused, accepted = frozenset(entry["refused_samples"]), entry["accepted_before"]
+    has_control, has_postmaster = CONTROL in accepted, "postmaster" in accepted
+    memory = Memory(
+        refused=refused,
+        control=has_control if has_control or refused else None,
+        null_sender=has_postmaster,
+        postmaster=has_postmaster,
+    )
+    checks = {
+        kind: CheckState(
+            Verdict(check["state"]),
+            failure=_result(check["failure"], entry),
+            last=_result(check["last"], entry),
+        )
+        for kind in CheckKind
+        if (check := entry["checks"].get(kind))
+    }
+    owed = frozenset(kind for kind in CheckKind if kind in entry["owed"])
+    assessment = Assessment(is_pending=bool(entry["pending"]))
+    return TargetState(now, assessment, checks, memory=memory, must_pass=owed)
+
+
+def _result(sent: ResultEntry | None, entry: NodeEntry) -> ProbeResult | None:
+    if sent is None or sent["result"] not in tuple(Reason):
+        return None
+    reason = Reason(sent["result"])
+    warnings = [
+        CheckWarning(Caution(each["warning"]), each["text"])
+        for each in entry["warnings"]
+        if each["check"] == sent["check"] and each["warning"] in tuple(Caution)
+    ]
+    return ProbeResult(
+        reason,
+        sent["phase"],
+        sent["code"],
+        sent["text"],
+        warning=warnings[-1] if warnings else None,
+        tested=tuple(entry["tested"]) if reason is Reason.OK else (),
+        by_memory=sent["by_memory"],
+        missed=tuple(Sample) if reason is Reason.UNFILTERED else (),
+    )
