@@ -24,6 +24,7 @@ from rrdns.prober.messages import (
     ProbeNow,
     Report,
     Request,
+    Reset,
     Watch,
 )
 from rrdns.prober.scheduler import Scheduler
@@ -70,6 +71,8 @@ class Checker:
                 self._scheduler.note_outvoted(target)
             case Overridden(overrides, at):
                 self._scheduler.set_overrides(overrides, at)
+            case Reset(assessments, at):
+                self._scheduler.reset(assessments, at)
             case _:
                 self._watch(request)
 

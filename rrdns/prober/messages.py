@@ -58,13 +58,24 @@ class Overridden:
 
 
 @dataclass(frozen=True, slots=True)
+class Reset:
+    """The server's notice that an operator has reset targets at the time `at`.
+
+    `assessments` has, for each of them, the assessment that decided whether it was in DNS.
+    """
+
+    assessments: assessment.Assessments
+    at: float
+
+
+@dataclass(frozen=True, slots=True)
 class Outvoted:
     """The server's notice that the cluster has outvoted the latest outage of a target."""
 
     target: TargetKey
 
 
-Request = Watch | ProbeNow | Overridden | Outvoted
+Request = Watch | ProbeNow | Overridden | Outvoted | Reset
 
 
 @dataclass(frozen=True, slots=True)

@@ -27,10 +27,12 @@ from rrdns.health.state import (
     next_seconds,
     outvoted,
     overridden,
+    reset,
     step,
     with_fast,
 )
 from rrdns.health.watched import Passed, WatchedTarget
+from rrdns.model.assessment import Assessments
 from rrdns.model.targets import (
     Caution,
     CheckKind,
@@ -206,6 +208,14 @@ class Scheduler:
         for key, override in overrides.items():
             watched = self._watched[key]
             self._enter(watched, overridden(watched.state, override, at, watched.target.settings))
+
+    def reset(self, assessments: Assessments, at: float) -> None:
+        """Forget the past of these targets, and run all their checks anew."""
+        for key, assessment in assessments.items():
+            watched = self._watched[key]
+            state = replace(watched.state, assessment=assessment)
+            self._enter(watched, reset(state, at, watched.target.settings))
+            self.check_anew(key)
 
     def note_outvoted(self, key: TargetKey) -> None:
         """Do not count a target's latest outage as flapping, because the cluster outvoted it."""

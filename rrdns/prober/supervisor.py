@@ -17,10 +17,10 @@ from dataclasses import replace
 
 from rrdns.health.events import describe_target
 from rrdns.health.isolation import Blindness, blindness
-from rrdns.health.state import TargetState, carried_over, expired, overridden
-from rrdns.model.assessment import Assessment
+from rrdns.health.state import TargetState, carried_over, expired, overridden, reset
+from rrdns.model.assessment import Assessment, Assessments
 from rrdns.model.targets import CheckKind, Reason, Target, TargetKey, Verdict
-from rrdns.prober.messages import Line, Outvoted, Overridden, ProbeNow, Report, Watch
+from rrdns.prober.messages import Line, Outvoted, Overridden, ProbeNow, Report, Reset, Watch
 from rrdns.prober.reports import Reports
 from rrdns.prober.spawn import CheckerProcess, spawn_checker
 from rrdns.prober.state_log import log_changes
@@ -146,6 +146,20 @@ class Supervisor:
             self._reports.send(Overridden({key: overrides.get(key) for key in states}, now))
             self._enter(states)
 
+    def reset(self, assessments: Assessments) -> None:
+        """Forget the past of these targets, here and in the checker, which checks them anew.
+
+        The given assessments say which targets are in DNS, and stay there. A cluster's vote makes
+        them differ from this server's own.
+        """
+        now, states = time.monotonic(), {}
+        for target in self._watch.targets:
+            if target.key in assessments:
+                state = replace(self.states[target.key], assessment=assessments[target.key])
+                states[target.key] = reset(state, now, target.settings)
+        self._reports.send(Reset(assessments, now))
+        self._enter(states)
+
     def probe_now(self, target: TargetKey, *, all_checks: bool = False) -> None:
         """Ask the checker to run a target's fast check, or all of its checks, immediately."""
         self._reports.send(ProbeNow(target, all_checks))
@@ -237,7 +251,7 @@ class Supervisor:
             _emit_log_line(line)
 
     def _current(self, states: States) -> States:
-        """Return the reported states without those that a reload or an override has outdated."""
+        """Return the reported states that no reload, override or reset has outdated."""
         return {
             key: state
             for key, state in states.items()

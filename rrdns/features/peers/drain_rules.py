@@ -4,18 +4,15 @@ from collections.abc import Collection, Iterator, Mapping
 
 from rrdns.health.check_state import CheckState
 from rrdns.health.state import TargetState
-from rrdns.model.hosts import Choice, Member
+from rrdns.model.conditions import Condition, condition_of
+from rrdns.model.hosts import Choice
 from rrdns.model.names import Name, to_text
 from rrdns.model.rrtypes import AAAA, A
 from rrdns.model.snapshot import Snapshot
-from rrdns.model.targets import Caution, CheckKind, Verdict
-from rrdns.selection.overrides import Place, override_of
-from rrdns.web.check_results import result_sentence
-
-
-def covers(places: Collection[Place], member: Member) -> bool:
-    """Return whether a host's member is one of these nodes or roles."""
-    return (member.node, None) in places or (member.node, member.role) in places
+from rrdns.model.targets import CheckKind, Verdict
+from rrdns.selection.overrides import Place, covers, override_of
+from rrdns.web.causes import Cause, Past
+from rrdns.web.check_results import cause_of, result_sentence
 
 
 def choices_of(snapshot: Snapshot, places: Collection[Place]) -> Iterator[Choice]:
@@ -84,32 +81,47 @@ def drained(snapshot: Snapshot, places: Collection[Place]) -> Mapping[Place, boo
 def why_not_back(choice: Choice, state: TargetState, since: float) -> str | None:
     """Return why an address is not back in service after a drain, or None if it is.
 
-    `state` has this server's own results, which count only if they are newer than `since`.
+    Its condition decides, once this server's own checks (`state`) have run after `since`.
     """
-    if choice.override is not None and choice.override.state is Verdict.DOWN:
+    now = condition_of(choice)
+    if now is Condition.DRAINED:
         return choice.why
-    if state.assessment.is_unchecked and not state.owed:
-        # Do not wait for an address that this server cannot check, such as an IPv6 address on a
-        # server without IPv6.
+    if now.is_usable:
+        return _undecided(state, since)
+    if now is Condition.HELD_OUT:
+        return Cause("held out because it is flapping", Past.DOUBT).with_advice(choice.member.node)
+    return (_obstacle(state) or Cause(choice.why)).with_advice(choice.member.node)
+
+
+def _obstacle(state: TargetState) -> Cause | None:
+    """Return the first check that is down or has yet to pass, with its latest result."""
+    if not (kinds := [*state.failed, *state.awaited]):
         return None
-    # A failure that the cluster outvotes, and that predates the drain, is this server's own.
-    is_outvoted = choice.assessment.verdict is Verdict.UP and choice.override is None
+    kind, last = kinds[0], state.checks[kinds[0]].last
+    if last is None:
+        return Cause(f"the {kind} check has no result yet")
+    why = cause_of(kind, last)
+    if last.reason.is_failure:
+        return Cause(f"fails the {kind} check: {why.text}", why.past)
+    if not last.cannot_tell:
+        return Cause(f"the {kind} check is recovering")
+    is_stuck = kind in state.failed or kind in state.owed
+    return Cause(f"has not passed the {kind} check: {why.text}", Past.DOUBT if is_stuck else None)
+
+
+def _undecided(state: TargetState, since: float) -> str | None:
+    """Return which check may yet take a usable address out, because it has no fresh verdict."""
+    if state.fast.is_local or state.fast.verdict is Verdict.DOWN:
+        # No transaction follows: this server has no route, or a cluster has outvoted it.
+        return None
     for kind, check in state.checks.items():
-        is_unfit = check.last is not None and check.last.is_unfit
-        has_failed = check.failures or is_unfit or check.verdict is Verdict.DOWN
-        if has_failed and not (is_outvoted and check.verdict is Verdict.DOWN):
+        if check.verdict is Verdict.DOWN:
+            continue
+        if check.is_confirming and not check.slowdown:
             return f"fails the {kind} check: {_text(kind, check)}"
-    for kind, check in state.checks.items():
-        is_old = kind not in state.failed and (check.last_at or 0.0) < since
-        if is_old and state.fast.verdict is not Verdict.DOWN:
+        if (check.last_at or 0.0) < since:
             return f"the {kind} check has not run since the drain ended"
-        if kind in state.owed:
-            return f"has not passed the {kind} check: {_text(kind, check)}"
-    for kind, warning in state.warnings:
-        if warning.caution in (Caution.UNFILTERED, Caution.CONTROL_REJECTED):
-            return f"fails the {kind} check: {warning.text}"
-    # A healthy standby (a higher tier, or weight 0) is back although it is not selected.
-    return choice.why if choice.is_held_out or not choice.assessment.counts_as_healthy else None
+    return None
 
 
 def doubts(state: TargetState) -> Iterator[str]:
@@ -121,5 +133,5 @@ def doubts(state: TargetState) -> Iterator[str]:
 
 
 def _text(kind: CheckKind, check: CheckState) -> str:
-    result = check.failure or check.last
+    result = check.last or check.failure
     return "no result yet" if result is None else result_sentence(kind, result)
