@@ -43,7 +43,7 @@ def judge_sender(
     """Return the result of a check that ended before RCPT TO, whose last reply stands."""
     if reply.ok:
         standing = check.last if check.failures else check.failure
-        if standing is not None and standing.is_rejection:
+        if standing is not None and standing.is_rejection and not check.successes:
             return replace(standing, memory=None)
         warning = memory.postmaster_warning
         by_memory = warning is not None and warning.caution is Caution.CONTROL_REJECTED

@@ -70,7 +70,7 @@ def likely_witnesses(
     likely = [
         other
         for other, check in checks.items()
-        if check.last is None or is_witness(check.last, failure, state)
+        if (is_witness(check.last, failure, state) if check.last else check.failure is None)
     ]
     likely.sort(key=lambda other: (other.address <= target.address, other.address))
     return sorted(likely, key=lambda other: checks[other].last is None)

@@ -275,6 +275,11 @@ class Caution(StrEnum):
     COMMAND_WARNING = "command_warning"
     INCONCLUSIVE = "inconclusive"
 
+    @property
+    def is_critical(self) -> bool:
+        """Whether the check has seen harm in a node that rrdns keeps in DNS nevertheless."""
+        return self in (Caution.UNFILTERED, Caution.CONTROL_REJECTED)
+
 
 # A check that has one of these warnings has passed nevertheless.
 _PASSES: Final = frozenset({Caution.SLOW, Caution.FILTER_UNTESTED, Caution.COMMAND_WARNING})

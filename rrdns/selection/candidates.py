@@ -5,7 +5,7 @@ from enum import Enum, auto
 from types import MappingProxyType
 from typing import NamedTuple
 
-from rrdns.model.assessment import UNASSESSED, Assessment, Assessments, Failure
+from rrdns.model.assessment import UNASSESSED, Assessment, Assessments, Failure, Harm
 from rrdns.model.hosts import OWN_ADDRESS, Host, Member, Policy
 from rrdns.model.names import to_text
 from rrdns.model.targets import Dane, Override, Verdict
@@ -97,6 +97,30 @@ def _is_unfit(host: Host, member: Member, assessment: Assessment) -> bool:
     is_required = settings.verify or (bool(host.tlsa) and settings.dane is Dane.REQUIRE)
     name = to_text(host.name).removesuffix(".")
     return is_required and assessment.verdict is not Verdict.DOWN and name in assessment.invalid_for
+
+
+def following_their_nodes(
+    candidates: Sequence[Candidate], everyone: Sequence[Candidate]
+) -> Sequence[Candidate]:
+    """Return the candidates; one that cannot be checked takes after its node's other addresses.
+
+    A name server without IPv6 sees a dead filter over IPv4, and sees a new node work there.
+    """
+    if not any(each.cannot_be_checked for each in candidates):
+        return candidates
+    working = {each.node for each in everyone if each.is_working}
+    failed = (each for each in everyone if each.standing is Eligibility.FAILED)
+    harmful = {each.node: each for each in failed if each.assessment.harm is Harm.CERTAIN}
+
+    def followed(one: Candidate) -> Candidate:
+        if one.cannot_be_checked and one.standing is not Eligibility.DRAINED:
+            if one.node in working:
+                return one._replace(standing=Eligibility.UNVERIFIED)
+            if other := harmful.get(one.node):
+                return one._replace(standing=Eligibility.FAILED, assessment=other.assessment)
+        return one
+
+    return list(map(followed, candidates))
 
 
 def nodes_amid_load(candidates: Iterable[Candidate]) -> set[str]:

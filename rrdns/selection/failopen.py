@@ -120,8 +120,7 @@ def _possibly_working(candidates: Sequence[Candidate]) -> list[Candidate]:
     """Return the candidates that may work if the checks are wrong.
 
     Nothing tells which failure is the checks' own: nodes may refuse only the test sender, ban the
-    name server, or greet late. So each way of failing stays, with its lowest tier. While others
-    remain, these go:
+    name server, or greet late. While others remain, only these go:
 
     - Drained addresses. If all are drained, those that fail their checks.
     - Those that do harm, if most reachable ones do not. A wrong check would show on those too.
@@ -141,7 +140,4 @@ def _possibly_working(candidates: Sequence[Candidate]) -> list[Candidate]:
     if 2 * sum(Failure.STALLS in each.assessment.failures for each in reachable) >= len(pool):
         pool = reachable
     addresses = {each.member.target.packed for each in left_out}
-    pool = [each for each in pool if each.member.target.packed not in addresses] or pool
-    pool.sort(key=lambda one: one.place)
-    lowest = {each.assessment.failures: each.place for each in reversed(pool)}
-    return [each for each in pool if each.place == lowest[each.assessment.failures]]
+    return [each for each in pool if each.member.target.packed not in addresses] or pool

@@ -16,6 +16,7 @@ from rrdns.selection.candidates import (
     Eligibility,
     Overrides,
     candidate,
+    following_their_nodes,
     keep_full,
     nodes_amid_load,
     nodes_to_hold_out,
@@ -114,7 +115,11 @@ def _pools(
     amid_load = nodes_amid_load(everyone)
     flapping = nodes_to_hold_out(everyone, amid_load)
     return {
-        family: _pool(keep_full(candidates, amid_load), owner.min_healthy, flapping)
+        family: _pool(
+            keep_full(following_their_nodes(candidates, everyone), amid_load),
+            owner.min_healthy,
+            flapping,
+        )
         for family, candidates in families.items()
     }
 

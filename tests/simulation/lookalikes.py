@@ -1,7 +1,7 @@
 """The worlds that give the checks the same replies as another world, in which the truth differs.
 
 No rule can be right in both, so each row names the side that rrdns takes. A violation that no row
-explains fails the simulation. docs/health.md tells operators of these.
+explains fails the simulation. docs/health.md has the same rows for operators.
 """
 
 from collections.abc import Callable
@@ -9,9 +9,12 @@ from typing import NamedTuple
 
 from simulation.conditions import HARM
 
+# What keeps the transaction check from seeing how a node treats real mail.
+_POLICIES = ("greylisted", "limited", "no-null-sender", "slow-rcpt")
+
 
 class Lookalike(NamedTuple):
-    """`explains` gets the world, the misjudged node, and the number of the broken property."""
+    """One row; `explains` gets the world, and the node that rrdns has misjudged."""
 
     world: str
     looks_like: str
@@ -19,51 +22,94 @@ class Lookalike(NamedTuple):
     explains: Callable
 
 
-def _all_meet(world, node, *names):
+def _meets(world, node, *names):
     """Return whether the checks of every server meet one of these conditions on a node."""
     return all(node.met_by(server).intersection(names) for server in world.setup.servers)
 
 
-def _has_witness(world, node):
+def _has_witness(world):
+    """Return whether some server can see a node pass the whole transaction check."""
     return any(
-        other is not node and other.works and not other.disturbs(server)
-        for other in world.nodes
+        node.met_by(server) <= {"no-scanner", "agent-blocked", "agent-drain", "stuck-queue"}
+        for node in world.nodes
         for server in world.setup.servers
     )
 
 
-def _begins_to_refuse_the_postmaster(world, node, broken):
+def _new_policy(_, node):
     return node.works and "no-postmaster" in node.names
 
 
-def _never_accepted_the_postmaster(world, node, broken):
+def _never_accepted(world, node):
     is_unknown = not node.known_to or "no-postmaster" in node.names
     return "default" in world.setup.has and "bounces-rcpt" in node.names and is_unknown
 
 
-def _breaks_behind_a_policy(world, node, broken):
-    policies = "greylisted", "limited", "no-null-sender", "slow-rcpt"
-    return not node.works and _all_meet(world, node, *policies)
+def _behind_a_policy(world, node):
+    def is_hidden(one):
+        return not one.works and _meets(world, one, *_POLICIES)
+
+    is_displaced = node.works and node.disturbs("ns1") and any(map(is_hidden, world.nodes))
+    return is_hidden(node) or is_displaced
 
 
-def _never_seen_filtering(world, node, broken):
-    has_dead_filter = "dead-filter" in node.names and not _has_witness(world, node)
-    is_unproved = not node.known_to and (has_dead_filter or "dead-scanner" in node.names)
-    return is_unproved or {"after-queue", "dead-filter"} <= node.names
+def _no_witness(world, node):
+    bounces = "bounces-rcpt" if "default" in world.setup.has else "bounces-data"
+    return bounces in node.names and not _has_witness(world)
 
 
-LOOKALIKES = tuple(
-    Lookalike(f.__name__, "", "", f)
-    for f in (
-        _begins_to_refuse_the_postmaster,
-        _never_accepted_the_postmaster,
-        _breaks_behind_a_policy,
-        _never_seen_filtering,
-    )
+def _never_filtered(world, node):
+    if "after-queue" in node.names:
+        return "dead-filter" in node.names
+    has_dead_filter = "dead-filter" in node.names and not _has_witness(world)
+    return not node.known_to and (has_dead_filter or "dead-scanner" in node.names)
+
+
+def _first_seen_rejecting(_, node):
+    return node.works and "after-queue" in node.names and node.was_first_seen_rejecting
+
+
+def _minority(world, node):
+    others_hang = any(each.names & {"hung", "stalls", "greets-late"} for each in world.nodes)
+    is_refused = _meets(world, node, "listed", "spf") or others_hang and "banned" in node.names
+    return node.works and is_refused
+
+
+def _filler(world, node):
+    is_rejecting = node.names & {"bounces-rcpt", "bounces-data", "listed", "spf"}
+    return world.setup.min_healthy > 1 and node.effect in HARM and is_rejecting
+
+
+# fmt: off
+LOOKALIKES = (
+    Lookalike("A working node begins to refuse the postmaster.",
+              "it bounces all mail", "removed, until `node reset`", _new_policy),
+    Lookalike("Default check: a node that never accepted the postmaster bounces mail.",
+              "Exim as it is shipped", "kept", _never_accepted),
+    Lookalike("A node breaks while it greylists, limits or refuses the checks by policy.",
+              "it works", "kept", _behind_a_policy),
+    Lookalike("A node bounces the control or the postmaster, and there is no witness.",
+              "the sender fails SPF, or is on a block list", "kept, and reported", _no_witness),
+    Lookalike("A node's scanner, or without a witness its filter, is dead from the start.",
+              "it has no scanner, or filters after the queue", "kept, with a warning",
+              _never_filtered),
+    Lookalike("An after-queue node with samples rejects everything at first, and is repaired.",
+              "the sender failed SPF, and the filter has died", "removed, until `node reset`",
+              _first_seen_rejecting),
+    Lookalike("Nothing passes, and the working nodes refuse the checks in a way that most do not.",
+              "they bounce mail, or are off beside nodes that greet late", "left out; mail waits",
+              _minority),
+    Lookalike("Too few nodes pass for `min_healthy`, and a harmful one rejects the checks.",
+              "the name server is on its block list", "returned, as configured", _filler),
 )
+# fmt: on
 
 
 def explanation(world, violation):
-    """Return the world of the first row that explains a violation, or None."""
-    rows = (row for row in LOOKALIKES if row.explains(world, violation.node, violation.property))
-    return next((row.world for row in rows), None)
+    """Return the world of the first row that explains a violation, or None.
+
+    No row excuses a restart that changes the answers, a vote, or a false claim of filtering.
+    """
+    if violation.is_avoidable:
+        return None
+    return next((row.world for row in LOOKALIKES if row.explains(world, violation.node)), None)

@@ -7,7 +7,7 @@ the real scheduler gives the same results.
 
 import asyncio
 import heapq
-import tempfile
+import json
 from dataclasses import replace
 from functools import cache, cached_property
 from pathlib import Path
@@ -21,7 +21,7 @@ from rrdns.model.rrtypes import AAAA, A
 from rrdns.model.targets import CheckKind, Family, Override, Verdict
 from rrdns.prober.transaction_check import check_transaction
 from rrdns.selection.snapshot import make_snapshot
-from rrdns.store.verdicts import VerdictFile
+from rrdns.store import verdicts
 from rrdns.web.headline import headline
 from rrdns.web.status import status
 from simulation.setups import configuration
@@ -126,8 +126,12 @@ def state_after(event, server, node, target, state, now):
 
 
 def _restarted(target, state, now):
-    with tempfile.TemporaryDirectory() as directory, patch("os.fsync"):
-        file = VerdictFile(Path(directory))
+    disk, file = [], verdicts.VerdictFile(Path())
+    with patch.multiple(
+        verdicts,
+        write_json=lambda _, document: disk.append(json.dumps(document)),
+        restored=lambda _, make: make(json.loads(disk[0])),
+    ):
         file.save({target.key: state}, now, now)
         restored = file.restore(now, now)
     return health.carried_over(restored, [target], now, is_reload=False)[target.key]
@@ -216,6 +220,6 @@ class Simulator:
             new = health.expired(new, now, settings) if new.fast.is_local else new
             pace = health.next_seconds(new, kind, settings)
             if not new.checks[kind].is_confirming:
-                pace = max(pace, min(elapsed / 2, _LONGEST_PACE_SECONDS))
+                pace = max(pace, min(elapsed, _LONGEST_PACE_SECONDS))
             known[key] = new, pace, state
         return known[key]

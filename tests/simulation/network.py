@@ -6,7 +6,7 @@ from dataclasses import replace
 from functools import cache
 from unittest.mock import patch
 
-from rrdns.model.targets import Caution, CheckWarning, ProbeResult, Reason
+from rrdns.model.targets import Caution, CheckWarning, ProbeResult, ProbeSettings, Reason
 from rrdns.prober import scheduler, transaction_check
 from rrdns.prober.agent_check import parse_reply
 from rrdns.smtp.dialogue import Dialogue, DialogueResult, Send
@@ -40,10 +40,12 @@ class Network:
         node = self.world.nodes[int(target.address[-1]) - 1]
         return node.met_by(target.settings.helo.partition(".")[0], target.family)
 
-    async def probe(self, target, *, helo=None, on_verdict=None, new_dialogue=None, **_):
-        settings = target.settings
-        dialogue = new_dialogue("ns") if new_dialogue else Dialogue(settings.check, "ns")
-        result = _talk(_replies_of(self.conditions(target)), dialogue, settings)
+    async def probe(self, target, *, on_verdict=None, new_dialogue=None, **_):
+        conditions, settings = self.conditions(target), target.settings
+        if new_dialogue:
+            result = _talk(_replies_of(conditions), new_dialogue("ns"), settings)
+        else:
+            result = _fast_check(conditions)
         if self._takes_time:
             await asyncio.sleep(0.001 + sum(result.seconds.values()))
         if on_verdict:
@@ -63,6 +65,12 @@ class Network:
         if key not in self._sent:
             self._sent[key] = await self._send(target, recipient, name, helo, transcript, patience)
         return self._sent[key]
+
+
+@cache
+def _fast_check(conditions):
+    settings = ProbeSettings()
+    return _talk(_replies_of(conditions), Dialogue(settings.check, "ns"), settings)
 
 
 def _talk(replies, dialogue, settings):

@@ -11,11 +11,15 @@ from simulation.setups import pool_of, tier_of
 
 
 class Violation(NamedTuple):
-    """A broken property; `node` is the one that rrdns has misjudged."""
+    """A broken property; `node` is the one that rrdns has misjudged.
+
+    `is_avoidable` means that the checks have all that they need, so that no look-alike explains it.
+    """
 
     property: str
     text: str
     node: object
+    is_avoidable: bool = False
 
 
 def _is_sound(world, node, family="ipv4"):
@@ -78,6 +82,10 @@ def no_worse_than_static(moment, server):
                     yield Violation("3", f"more harm than static: {node.effect.value}", node)
 
 
+def _has_begun_to_reject(node, server):
+    return server in node.known_to and node.met_by(server) == {"bounces-rcpt"}
+
+
 def the_status_is_true(moment, server):
     """4. "Filtering tested" is true, and the status is not OK while a returned node does harm."""
     for node in moment.world.nodes:
@@ -86,14 +94,15 @@ def the_status_is_true(moment, server):
             replies = replies_of(node.names - {"spf"})
             for sample in {"gtube", "eicar"}.intersection(tested):
                 if replies[sample] == replies["control"]:
-                    yield Violation("4", f"{sample} is said to be tested", node)
+                    yield Violation("4", f"{sample} is said to be tested", node, True)
         if node.effect in HARM and node.number in moment.returned(server):
             headline = moment.headline(server)
+            is_seen = "samples" in moment.world.setup.has or _has_begun_to_reject(node, server)
             if headline.level is Level.OK:
-                yield Violation("4", f"the status is OK: {node.effect.value}", node)
+                yield Violation("4", f"the status is OK: {node.effect.value}", node, is_seen)
             is_claimed = "filtering tested" in headline.flow and " of them" not in headline.flow
             if is_claimed and "dead-filter" in node.names:
-                yield Violation("4", "the headline says that filtering is tested", node)
+                yield Violation("4", "the headline says that filtering is tested", node, True)
 
 
 def blind_members_outvote_nobody(moment, server):
@@ -108,14 +117,15 @@ def blind_members_outvote_nobody(moment, server):
             for name, states in moment.states.items()
         )
         if node.effect in HARM and is_seen and moment.decided(server)[key].verdict is Verdict.UP:
-            yield Violation("5", "outvoted by members that cannot judge", node)
+            yield Violation("5", "outvoted by members that cannot judge", node, True)
 
 
 def a_restart_changes_nothing(before, after):
     """5. A restart changes no answer."""
     for server, family in itertools.product(before.states, Family):
         for number in before.returned(server, family) ^ after.returned(server, family):
-            yield Violation("5", "a restart changes the answers", before.world.nodes[number - 1])
+            node = before.world.nodes[number - 1]
+            yield Violation("5", "a restart changes the answers", node, True)
 
 
 PROPERTIES = (

@@ -3,7 +3,6 @@
 import asyncio
 from unittest.mock import patch
 
-from rrdns.prober.helo_name import HeloName
 from rrdns.prober.scheduler import Scheduler
 from simulation.name_servers import QUICK_SECONDS, SETTLE_SECONDS, Moment, state_after
 from simulation.network import Network
@@ -56,7 +55,6 @@ async def through_the_scheduler(name, words):
         Network(takes_time=True).plugged_in() as network,
         patch("rrdns.prober.scheduler.BEAT_SECONDS", 0.5),
         patch("rrdns.health.lateness.BEAT_SECONDS", 0.5),
-        patch.object(HeloName, "text", None),
     ):
         network.world, servers = World.of(SETUPS[name]), _Servers(network)
         events = [Event.of(word) for word in ("rebuild", *words)]

@@ -10,7 +10,7 @@ from simulation.world import Event, World
 
 _START, _RESTART = Event.of("rebuild"), Event.of("restart@ns1")
 _RESTART_SECONDS = 60.0
-_ENDINGS = ("end-", "undrain", "restart", "repair")
+_ENDINGS = ("end-", "undrain", "restart", "reset", "repair")
 
 
 class Search:
@@ -73,12 +73,15 @@ class Search:
                 self.failures[kind] = min(self.failures.get(kind, words), words, key=len)
 
     async def every_sequence(self, length, words=()):
-        """Judge all sequences of up to `length` events, of which the last may follow in seconds."""
+        """Judge all sequences of up to `length` events, with time to settle between them.
+
+        An event that ends something, or restarts a server, is also tried within seconds.
+        """
         await self.judge(words)
         if len(words) < length:
             for word in (await self.settled(words)).world.events():
                 await self.every_sequence(length, (*words, word))
-                if len(words) == length - 1 > 0:
+                if words and word.startswith(_ENDINGS):
                     await self.judge((*words, f"+{word}"))
 
     async def random_sequences(self, count, length):

@@ -16,6 +16,7 @@ The world settles before each event, unless its word begins with `+`: it then fo
 """
 
 import re
+from functools import cache
 from typing import NamedTuple
 
 from simulation.conditions import CONDITIONS, Effect, effect_of
@@ -45,12 +46,14 @@ class Node(NamedTuple):
 
     - `conditions` has a pair (name, server) for each server that meets a condition.
     - `known_to` are the servers that have seen it work, undisturbed, since they last forgot it.
+    - `was_first_seen_rejecting`: it has rejected every message before a server saw it work.
     """
 
     number: int
     conditions: frozenset
     is_drained: bool = False
     known_to: frozenset = frozenset()
+    was_first_seen_rejecting: bool = False
 
     @property
     def names(self):
@@ -70,11 +73,7 @@ class Node(NamedTuple):
 
     def met_by(self, server, family="ipv4"):
         """Return the conditions that a server's checks meet."""
-        return frozenset(
-            name
-            for name, meeting in self.conditions
-            if meeting == server and CONDITIONS[name].family in ("", family)
-        )
+        return _met(self.conditions, server, family)
 
     def disturbs(self, server, family="ipv4"):
         """Return whether a server's checks meet something that real mail does not."""
@@ -97,8 +96,10 @@ class World(NamedTuple):
             # A new node is a copy of the others, and meets what they all meet.
             shared = frozenset.intersection(*(node.conditions for node in self.nodes))
             own = _pairs(event.name.split("-", 1)[1:], self.setup.servers)
-            return self._replace(nodes=(*self.nodes, Node(len(self.nodes) + 1, shared | own)))
-        return self._replace(nodes=tuple(self._changed(node, event) for node in self.nodes))
+            nodes = (*self.nodes, Node(len(self.nodes) + 1, shared | own))
+        else:
+            nodes = (self._changed(node, event) for node in self.nodes)
+        return self._replace(nodes=tuple(map(_with_first_impression, nodes)))
 
     def _changed(self, node, event):
         servers = [event.server] if event.server else self.setup.servers
@@ -154,6 +155,21 @@ class World(NamedTuple):
                 name for name in names if effect_of([name]) not in (Effect.NONE, Effect.DELAYS)
             ]
             yield from ("add", "add-off", *(f"add-{name}" for name in faults))
+
+
+def _with_first_impression(node):
+    if "after-queue" in node.names and not node.known_to and node.names & {"bounces-data", "spf"}:
+        return node._replace(was_first_seen_rejecting=True)
+    return node
+
+
+@cache
+def _met(conditions, server, family):
+    return frozenset(
+        name
+        for name, meeting in conditions
+        if meeting == server and CONDITIONS[name].family in ("", family)
+    )
 
 
 def _pairs(names, servers):

@@ -87,7 +87,7 @@ def why_not_back(choice: Choice, state: TargetState, since: float) -> str | None
     if now is Condition.DRAINED:
         return choice.why
     if now.is_usable:
-        return _undecided(state, since)
+        return _undecided(state, since) or _seen_harm(state)
     if now is Condition.HELD_OUT:
         return Cause("held out because it is flapping", Past.DOUBT).with_advice(choice.member.node)
     return (_obstacle(state) or Cause(choice.why)).with_advice(choice.member.node)
@@ -121,6 +121,14 @@ def _undecided(state: TargetState, since: float) -> str | None:
             return f"fails the {kind} check: {_text(kind, check)}"
         if (check.last_at or 0.0) < since:
             return f"the {kind} check has not run since the drain ended"
+    return None
+
+
+def _seen_harm(state: TargetState) -> str | None:
+    """Return the harm in a node that is kept in DNS, so that a rolling restart stops at it."""
+    for kind, warning in state.warnings:
+        if warning.caution.is_critical:
+            return f"fails the {kind} check: {warning.text}"
     return None
 
 

@@ -95,6 +95,10 @@ def test_a_node_that_begins_to_reject_is_out_beside_a_witness(letters, verdict):
     assert run(letters, has_witness=True)[0].verdict is verdict
 
 
+def test_a_rejection_is_over_when_the_node_greylists_instead():
+    assert run("+555" + "g" * 65, has_witness=True)[0].verdict is Verdict.UP
+
+
 @pytest.mark.parametrize("has_witness", [False, True])
 @pytest.mark.parametrize("addresses", [1, 2])
 @pytest.mark.parametrize("letters", ["5" * 300, "4" * 300, "+" + "5" * 300, "+" + "g" * 300])

@@ -146,7 +146,7 @@ async def transaction_starts(monkeypatch, count):
     """Return the start times of each target's transactions in the first 35 s."""
     starts = defaultdict(list)
 
-    async def transaction(checked, *_):
+    async def transaction(checked, *_, **__):
         starts[checked.address].append(now())
         return ProbeResult(Reason.OK)
 

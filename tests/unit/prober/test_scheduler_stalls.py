@@ -112,7 +112,7 @@ async def test_which_failed_transactions_a_stall_discards(
 ):
     started = asyncio.Event()
 
-    async def transaction(*_):
+    async def transaction(*_, **__):
         started.set()
         await asyncio.sleep(1)
         return result

@@ -46,10 +46,10 @@ def selected(v4, v6="", need=1, drained="", **options):
         ("r r v", "", ("12", "")),
         ("r K K", "", ("1", "")),
         ("r r C", "", ("123", "")),
-        # Each way of failing stays with its lowest tier.
+        # Tier 1 may be broken, and tier 2 only refuse the checks.
         ("c 2t", "", ("12", "")),
-        ("t 2t", "", ("1", "")),
-        ("t 2r 3r", "", ("12", "")),
+        ("t 2t", "", ("12", "")),
+        ("t 2r 3r", "", ("123", "")),
         ("d d d", "d d", ("123", "12")),
         # A drain requested by a node's agent is treated like an operator's drain.
         ("a d", "", ("2", "")),
@@ -60,6 +60,8 @@ def selected(v4, v6="", need=1, drained="", **options):
         ("l d u", "", ("13", "")),
         ("l c a", "", ("12", "")),
         ("d d", "l l", ("12", "12")),
+        # But it follows a node whose other address shows harm.
+        ("v u c", "l l l", ("2", "23")),
     ],
 )
 def test_the_most_promising_addresses_are_returned(v4, v6, wanted):
