@@ -115,9 +115,23 @@ class Publisher:
         self.table = compile_table(first, 0)
         self._numbered = self.table.snapshot
 
-    def set_inputs(self, **inputs: Callable[..., object]) -> None:
-        """Replace these fields of `Inputs`; a component calls this once it exists."""
-        self._inputs = replace(self._inputs, **inputs)  # type: ignore[arg-type]
+    def set_inputs(
+        self,
+        *,
+        settle: Callable[[Config, Snapshot], Config] | None = None,
+        number: Callable[[Snapshot, Snapshot], Snapshot] | None = None,
+        sign: Callable[[Config, Index, Snapshot], Snapshot] | None = None,
+        signed: Callable[[Snapshot], Snapshot] | None = None,
+    ) -> None:
+        """Replace the given fields of `Inputs`; a component calls this once it exists."""
+        before = self._inputs
+        self._inputs = replace(
+            before,
+            settle=settle or before.settle,
+            number=number or before.number,
+            sign=sign or before.sign,
+            signed=signed or before.signed,
+        )
 
     def listen(self, listener: Listener) -> None:
         """Call `listener` after each publish, with the old and the new table.
