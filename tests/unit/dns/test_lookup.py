@@ -49,6 +49,7 @@ def world() -> Snapshot:
     hosts = {
         "mx1": host("mx1.zone.test.", "192.0.2.1", "192.0.2.2", "2001:db8::1"),
         "v6": host("v6.zone.test.", "2001:db8::2", ttl_seconds=30),
+        "long": host("long.zone.test.", "2001:db8::3", ttl_seconds=300),
     }
     return snapshot(
         {
@@ -152,6 +153,7 @@ def test_negative_answers(world: Snapshot, name: str, rrtype: str, kind: Kind) -
 def test_an_empty_address_answer_has_the_hosts_ttl_if_that_is_shorter(world: Snapshot) -> None:
     assert said(ask(world, "v6.zone.test.", "A")) == [NEGATIVE.replace(" 60 SOA", " 30 SOA")]
     assert said(ask(world, "v6.zone.test.", "MX")) == [NEGATIVE]
+    assert said(ask(world, "long.zone.test.", "A")) == [NEGATIVE]
 
 
 def test_the_end_of_a_chain_decides(world: Snapshot) -> None:

@@ -207,3 +207,23 @@ async def test_a_published_verdict_has_its_state_while_its_report_waits(peers: P
     down = fast_step(fast_step(before, refused, 1.0), refused, 2.0)
     checks._reports.waiting.append(Report({key: down}, {}, 0, (), ()))
     assert (healths(checks), checks.state_of(key)) == ({ONE: "down"}, down)
+
+
+def test_a_report_from_before_a_drain_does_not_undo_it() -> None:
+    checks = Supervisor(spawn_checker, lambda: None)
+    watch(checks, Peers(), ONE)
+    ((key, new),) = checks.states.items()
+    passed = ProbeResult(Reason.OK)
+    on_its_way = Report({key: fast_step(new, passed, 1.0)}, {}, 0, (), ())
+    checks.set_overrides({key: Verdict.DOWN})
+    drained = checks.states[key]
+    assert drained.override is Verdict.DOWN
+    checks._reports.waiting.append(on_its_way)
+    assert checks.state_of(key) is drained
+    checks._reported = True
+    checks._reports._take_all()
+    assert checks.states[key] is drained
+    # The first report that knows of the drain counts again.
+    later = fast_step(drained, passed, 2.0)
+    checks._take(Report({key: later}, {}, 0, (), ()))
+    assert checks.states[key] is later

@@ -203,14 +203,20 @@ def test_ordinary_queries_are_signed_where_they_were() -> None:
     assert found.chain is not None
 
 
-def test_a_signed_reply_fits_with_its_signature() -> None:
-    snapshot = replace(world(), udp_payload=512)
-    plain = dns.message.make_query("mx1.example.com", "A")
-    found, messages = ask(snapshot, plain, tcp=False)
-    assert not messages[0].flags & dns.flags.TC
-    assert found.chain is not None
-    small = replace(snapshot, udp_payload=150)
-    assert ask(small, dns.message.make_query("mx1.example.com", "A"), tcp=False)[1][0].answer
+@pytest.mark.parametrize("excess_bytes", [0, 1])
+def test_a_signed_reply_fits_with_its_signature_or_is_truncated(excess_bytes: int) -> None:
+    def reply(text_bytes: int, *, tcp: bool) -> dns.message.Message:
+        snapshot = snapshot_of(CONFIGURATION.replace("deep", "x" * text_bytes))
+        question = dns.message.make_query("a.b.c.example.com", "TXT")
+        [message] = ask(replace(snapshot, transfers=world().transfers), question, tcp=tcp)[1]
+        assert message.had_tsig
+        return message
+
+    # The limit is 512 bytes without EDNS, so both replies would fit without their signature.
+    fitting_bytes = 300 + 512 - len(reply(300, tcp=True).wire)
+    message = reply(fitting_bytes + excess_bytes, tcp=False)
+    assert len(message.wire) <= 512
+    assert bool(message.flags & dns.flags.TC) == bool(excess_bytes)
 
 
 def test_the_key_for_certificates_may_update_and_gets_a_signed_answer() -> None:
