@@ -134,7 +134,7 @@ def test_a_process_that_is_gone_has_no_figures() -> None:
     process.wait()
     assert cpu_seconds(process.pid) == 0
     assert usage(process.pid) == Usage(0, 0, {})
-    assert cpu_seconds(os.getpid()) >= 0
+    assert cpu_seconds(os.getpid()) > 0
 
 
 def test_the_finer_count_of_cpu_time_is_taken_where_it_missed_no_thread() -> None:

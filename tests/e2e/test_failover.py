@@ -2,6 +2,7 @@
 
 A real server and real SMTP servers run in a network namespace. Each address fails and recovers at a
 random point in its check interval. A client queries constantly, and the log counts the checks.
+`tests/unit/service/test_failover_delay.py` measures the time that a failover takes.
 """
 
 import json
@@ -15,7 +16,7 @@ from pathlib import Path
 import pytest
 from support.machines.netns import Namespace, namespace
 from support.servers.control import Control
-from support.servers.failover import back_seconds, out_seconds, probe_settings, state_changes
+from support.servers.failover import probe_settings, state_changes
 from support.servers.serving import configuration, serving
 from support.smtp.farm import Farm, farm
 from support.waiting import wait_until
@@ -24,10 +25,7 @@ from support.wire.answers_seen import watching
 pytestmark = pytest.mark.slow
 
 REPEATS = 10
-# For each kind of failure, the longest time in seconds that the default settings may leave an
-# address in DNS.
-OUT_SECONDS = {"killed": 4.0, "busy": 4.0, "silent": 8.0, "stopped": 25.0}
-BACK_SECONDS = 6.0
+FAILURES = ("killed", "busy", "silent", "stopped")
 PHASE_SECONDS = 3.0
 
 
@@ -47,7 +45,7 @@ class Node:
 
 
 def nodes() -> Iterator[Node]:
-    for block, kind in enumerate([*OUT_SECONDS, "steady"]):
+    for block, kind in enumerate([*FAILURES, "steady"]):
         for number in range(1, REPEATS + 1):
             ipv4, ipv6 = f"10.25.{block}.{number}", f"fd25:{block + 1}::{number:x}"
             fails = ipv4 if number % 2 else ipv6
@@ -96,7 +94,9 @@ def each_at_its_phase(act: Callable[[Node], None], chance: random.Random) -> Non
         act(node)
 
 
-def test_failing_addresses_leave_the_answers_in_time_and_come_back(tmp_path: Path) -> None:
+def test_failing_addresses_leave_and_return_after_the_configured_number_of_checks(
+    tmp_path: Path,
+) -> None:
     every = [address for node in [*NODES, *STEADY] for address in (node.ipv4, node.ipv6)]
     failing = {node.fails for node in NODES}
     the_others = ",".join(place(address) for address in every if address not in failing)
@@ -137,13 +137,6 @@ def test_failing_addresses_leave_the_answers_in_time_and_come_back(tmp_path: Pat
     for address in failing:
         expected = [("up", 1), ("down", settings.fall), ("up", settings.rise)]
         assert state_changes(log, address) == expected, address
-    check_seconds = {
-        "silent": settings.connect_timeout_seconds,
-        "stopped": settings.banner_timeout_seconds,
-    }
-    for kind, limit in OUT_SECONDS.items():
-        assert out_seconds(settings, check_seconds.get(kind, 0.0)) <= limit, kind
-    assert back_seconds(settings) <= BACK_SECONDS
     # Each failed address was removed and restored exactly once, and no healthy one was ever
     # removed.
     assert {address for address in every if len(seen.changes[address]) != 1} == failing

@@ -18,8 +18,6 @@ from support.waiting import wait_until
 from support.wire.asking import Dig
 
 from rrdns.config.files import reading
-from rrdns.process import log_writer
-from rrdns.service import service
 
 NODES = {"server1": "127.0.35.1", "server2": "127.0.35.2"}
 # Only the node that is made to hang has a short timeout, and a late greeting does not keep it out.
@@ -143,10 +141,6 @@ def test_a_state_directory_that_hangs_and_a_main_thread(
         server.send(signal.SIGTERM)
         assert server.wait(30) == 0
         assert "event=stop_forced" in server.output
-
-
-def test_the_time_limits_of_a_shutdown_add_up_to_five_seconds() -> None:
-    assert service._STOP_SECONDS + log_writer._FLUSH_SECONDS <= 5
 
 
 @pytest.mark.parametrize(

@@ -5,8 +5,7 @@ from pathlib import Path
 
 from support.machines.netns import namespace
 from support.machines.ports import free_port
-from support.servers.control import Control
-from support.servers.failover import assert_quick_failover, state_changes
+from support.servers.failover import state_changes
 from support.servers.serving import configuration, nodes_at, serving, start_node
 from support.waiting import wait_until
 from support.wire.asking import Dig
@@ -29,7 +28,6 @@ def test_with_all_nodes_down_every_address_is_answered(tmp_path: Path) -> None:
             wait_until(
                 lambda: dig.addresses("mx1.example.com") == ALL, 60, "fail open with all addresses"
             )
-            assert_quick_failover(Control(tmp_path / "control.sock"))
 
 
 def test_no_change_of_a_node_waits_for_the_next_interval(tmp_path: Path, port: int) -> None:

@@ -59,7 +59,9 @@ def test_the_reload_command_reports_the_result(path: Path, port: int) -> None:
         assert Dig("127.0.0.1", port).addresses("mx1.example.com") == ADDRESSES
 
 
-def test_a_reload_of_100000_domains_delays_no_answer(path: Path, port: int, tmp_path: Path) -> None:
+def test_answers_go_on_during_a_reload_of_100000_domains(
+    path: Path, port: int, tmp_path: Path
+) -> None:
     domains = tmp_path / "domains.txt"
     names = "".join(f"customer{number}.test\n" for number in range(100_000))
     domains.write_text(names)

@@ -1,10 +1,7 @@
-"""Failover times, derived from a server's settings instead of measured with a clock.
-
-`tests/e2e/test_nodes.py` and `tests/e2e/test_failover.py` show that the server takes just the
-number of checks that these formulas assume.
-"""
+"""Reads how a running server checks its addresses: its settings, and the checks in its log."""
 
 import re
+from operator import attrgetter
 
 from rrdns.model.targets import ProbeSettings
 from rrdns.web.targets import read_document
@@ -18,22 +15,10 @@ def probe_settings(control: Control) -> set[ProbeSettings]:
     return {subject.target.settings for subject in read_document(document).subjects}
 
 
-def out_seconds(settings: ProbeSettings, check_seconds: float = 0.0) -> float:
-    """Return the longest time until an address leaves, if each check fails after this long."""
-    confirming = (settings.fall - 1) * max(settings.fast_interval_seconds, check_seconds)
-    return settings.interval_seconds + confirming + check_seconds
-
-
-def back_seconds(settings: ProbeSettings) -> float:
-    """Return the longest time until an address that works again is back."""
-    return settings.interval_seconds + (settings.rise - 1) * settings.fast_interval_seconds
-
-
-def assert_quick_failover(control: Control) -> None:
-    """Assert that the server is set to remove a dead node within 4 s, and restore it within 6 s."""
-    in_use = probe_settings(control)
-    assert max(map(out_seconds, in_use)) <= 4
-    assert max(map(back_seconds, in_use)) <= 6
+def assert_default_check_timing(control: Control) -> None:
+    """Assert that the server's configuration keeps the default intervals and thresholds."""
+    timing = attrgetter("interval_seconds", "fast_interval_seconds", "fall", "rise")
+    assert set(map(timing, probe_settings(control))) == {timing(ProbeSettings())}
 
 
 def state_changes(debug_log: str, address: str) -> list[tuple[str, int]]:

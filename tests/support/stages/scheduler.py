@@ -19,9 +19,11 @@ class VirtualSelector(selectors.DefaultSelector):
     now = 0.0
 
     def select(self, timeout: float | None = None) -> list[tuple[selectors.SelectorKey, int]]:
-        assert timeout is not None, "nothing would ever wake this loop"
-        self.now += timeout
-        return super().select(0)
+        events = super().select(0)
+        if not events:
+            assert timeout is not None, "nothing would ever wake this loop"
+            self.now += timeout
+        return events
 
 
 class VirtualLoop(asyncio.SelectorEventLoop):
@@ -177,9 +179,11 @@ class Stage:
     def _down(self) -> int:
         return list(health_labels(self.scheduler).values()).count("down")
 
-    async def until_down(self, count: int) -> float:
+    async def until_down(self, count: int, limit: float = 100.0) -> float:
         """Wait until `count` targets are down; return the time."""
+        end = now() + limit
         while self._down < count:
+            assert now() < end, f"only {self._down} of {count} are down after {limit} s"
             await asyncio.sleep(0.01)
         return now()
 

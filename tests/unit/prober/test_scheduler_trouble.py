@@ -2,7 +2,6 @@
 
 import asyncio
 import logging
-import math
 import re
 import socket
 import time
@@ -188,7 +187,9 @@ async def test_a_name_that_only_the_resolver_knows_is_learnt(
 async def test_closing_twice_and_without_targets() -> None:
     async with Stage() as stage:
         await stage.scheduler.close()
-        assert math.isfinite(now())
+        probes = len(stage.peers.starts)
+        await asyncio.sleep(10)
+        assert len(stage.peers.starts) == probes
     scheduler = Scheduler(concurrency=1, on_change=lambda _key, _state: None)
     await scheduler.close()
 

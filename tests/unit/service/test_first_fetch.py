@@ -36,7 +36,7 @@ async def test_a_start_waits_until_lists_are_applied() -> None:
     assert first.were_complete
 
 
-async def test_a_source_that_hangs_delays_the_start_for_some_seconds(
+async def test_a_source_that_hangs_does_not_prevent_the_start(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     monkeypatch.setattr(firstlists, "_SECONDS", 0.01)

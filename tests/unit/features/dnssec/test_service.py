@@ -172,7 +172,7 @@ async def test_a_key_of_another_server_is_waited_for(
     assert withheld == {from_text("new.test."), "default"}
 
 
-async def test_signatures_are_renewed_in_time(
+async def test_signatures_are_renewed_when_the_clock_has_moved_by_eight_days(
     world: SigningStage, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
     monkeypatch.setattr(module, "_RETRY_SECONDS", 0.01)

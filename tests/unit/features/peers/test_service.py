@@ -89,7 +89,7 @@ async def test_a_drain_and_a_forgotten_reload_are_reported(
             assert service.features.get("peers").states == ()
 
 
-def test_a_server_that_missed_a_change_alerts_within_two_minutes() -> None:
+def test_the_intervals_before_an_alert_about_a_missed_change_add_up_to_under_two_minutes() -> None:
     """The worst case: the peer has the change, and lagging health checks could explain it."""
     seconds = others._ROUND_SECONDS + valid_seconds(ProbeSettings()) + others._CONFIRM_SECONDS
     seconds += (
