@@ -13,6 +13,7 @@ import time
 from pathlib import Path
 
 from support.machines.programs import missing, require_compiler, require_program
+from support.waiting import DEADLINE_SECONDS
 
 ROOT = Path(__file__).parents[2]
 _DIRECTORY = ROOT / "build" / "fuzz-native"
@@ -87,7 +88,11 @@ def run(directory: Path, seconds: int, seed: int) -> subprocess.CompletedProcess
 def runtime(library: str) -> Path:
     """Return a sanitizer's library; the path is not absolute if the compiler has none."""
     command = ["gcc", f"-print-file-name={library}"]
-    return Path(subprocess.run(command, capture_output=True, text=True, check=True).stdout.strip())
+    return Path(
+        subprocess.run(
+            command, capture_output=True, text=True, check=True, timeout=DEADLINE_SECONDS
+        ).stdout.strip()
+    )
 
 
 def _look(seconds: int, directory: Path, seed: int) -> str:

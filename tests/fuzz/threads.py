@@ -11,6 +11,8 @@ import subprocess
 import sys
 from pathlib import Path
 
+from support.waiting import DEADLINE_SECONDS
+
 from fuzz.native import ROOT, build, runtime
 
 _DIRECTORY = ROOT / "build" / "fuzz-threads"
@@ -54,7 +56,10 @@ def main() -> None:
     command = ["setarch", "--addr-no-randomize", sys.executable, "-m", "fuzz.threads"]
     sys.exit(
         subprocess.run(
-            [*command, str(seconds), str(directory)], env={**os.environ, **words}, check=False
+            [*command, str(seconds), str(directory)],
+            env={**os.environ, **words},
+            check=False,
+            timeout=2 * seconds + DEADLINE_SECONDS,
         ).returncode
     )
 

@@ -5,11 +5,17 @@ The deadline is long, because a busy machine is slow. It only ends a test that w
 
 import asyncio
 import inspect
+import os
+import selectors
+import threading
 import time
 from collections.abc import Callable
-from typing import TypeVar
+from typing import IO, TypeVar
 
 T = TypeVar("T")
+# For a program, a thread or a reply. It is well below the limit of pytest-timeout, which interrupts
+# a test only once and so cannot end a wait in the clean-up.
+DEADLINE_SECONDS = 120.0
 # Pause in proportion to the time that a poll took, and to the time spent waiting so far, so that
 # polling leaves CPU for other tests.
 _PAUSE_BY_ASKING = 3
@@ -36,6 +42,27 @@ def wait_until(
             raise AssertionError(f"{what}: not within {deadline_seconds} s (last: {value!r})")
         pause = max(_PAUSE_BY_ASKING * (now - begun), _PAUSE_BY_WAITING * (now - start))
         time.sleep(max(min(pause, _LONGEST_PAUSE_SECONDS), pause_seconds))
+
+
+def join(thread: threading.Thread) -> None:
+    """Wait for the end of a thread. Make it a daemon, or pytest waits for it again at exit."""
+    thread.join(DEADLINE_SECONDS)
+    assert not thread.is_alive(), f"{thread.name} did not end within {DEADLINE_SECONDS} s"
+
+
+def read_line(pipe: IO[str]) -> str:
+    """Return the next line of a program's output; empty if the program has closed the pipe."""
+    # Read single bytes, because `select` cannot see what the file object has buffered.
+    end, line = time.monotonic() + DEADLINE_SECONDS, b""
+    with selectors.DefaultSelector() as selector:
+        selector.register(pipe, selectors.EVENT_READ)
+        while not line.endswith(b"\n"):
+            is_ready = selector.select(end - time.monotonic())
+            assert is_ready, f"no whole line within {DEADLINE_SECONDS} s: {line!r}"
+            if not (byte := os.read(pipe.fileno(), 1)):
+                break
+            line += byte
+    return line.decode()
 
 
 async def until(

@@ -1,24 +1,47 @@
 """`require_program`: under CI, a missing program fails the test instead of skipping it."""
 
+import re
+from pathlib import Path
+
 import pytest
 from support.machines.ports import free_port
-from support.machines.programs import require_program
+from support.machines.programs import PACKAGES, not_installed, require_program
 from support.waiting import wait_until
 from support.wire.asking import parse
+
+ROOT = Path(__file__).parents[2]
+# Every Debian system has these, so the script does not list them.
+BASE_PACKAGES = {"apt", "bash", "coreutils", "dpkg"}
 
 
 def test_a_missing_program_skips_with_the_way_to_install_it(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     monkeypatch.delenv("CI", raising=False)
-    with pytest.raises(pytest.skip.Exception, match="apt-get install nothere"):
-        require_program("nothere")
+    with pytest.raises(pytest.skip.Exception, match=r"apt-get install postfix$"):
+        require_program("/nowhere/postconf")
 
 
 def test_a_missing_program_fails_under_ci(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("CI", "true")
-    with pytest.raises(pytest.fail.Exception, match="nothere is not installed here"):
-        require_program("nothere")
+    with pytest.raises(pytest.fail.Exception, match="postconf is not installed here"):
+        require_program("/nowhere/postconf")
+
+
+def test_no_package_name_is_guessed() -> None:
+    assert not_installed("nothere") == "nothere is not installed here"
+    with pytest.raises(AssertionError, match="add sh to PACKAGES"):
+        require_program("sh")
+
+
+def test_hints_name_only_packages_that_ci_installs() -> None:
+    """The script fails if one of its packages does not exist."""
+    script = (ROOT / "tools/install_test_programs").read_text()
+    [listed] = re.findall(r"^packages=\((.*?)\)", script, re.MULTILINE | re.DOTALL)
+    hints = list(PACKAGES.values())
+    for path in (ROOT / "tests").rglob("*.py"):
+        hints += re.findall(r'missing\(.*apt-get install ([^"]*)"', path.read_text())
+    assert set(" ".join(hints).split()) - set(listed.split()) - BASE_PACKAGES == set()
 
 
 def test_waiting_returns_the_awaited_result() -> None:

@@ -12,6 +12,7 @@ from support.stages.control_stub import ControlStub, control_stub
 from support.stages.service import Stage, set_up
 from support.stages.udp import MakeLoop, loops
 from support.stages.verbs import CONFIGURATION, NODE_ADDRESSES, Rrdns, SmtpNode, start_node
+from support.waiting import read_line
 
 from rrdns.cli import cli
 
@@ -72,11 +73,12 @@ def isolation_from_the_machine() -> Iterator[None]:
 def smtp_node() -> Iterator[SmtpNode]:
     """A demo SMTP node that listens on NODE_ADDRESSES."""
     with start_node("server1", str(free_port(NODE_ADDRESSES[0])), *NODE_ADDRESSES) as process:
-        assert process.stdout is not None
-        word, port = process.stdout.readline().split()
-        assert word == "listening"
-        yield SmtpNode(process, int(port))
-        process.kill()
+        try:
+            word, port = read_line(process.stdout).split()
+            assert word == "listening"
+            yield SmtpNode(process, int(port))
+        finally:
+            process.kill()
 
 
 @pytest.fixture

@@ -1,6 +1,5 @@
 """A real browser that shows a page in windows of any width, in light and dark."""
 
-import asyncio
 import json
 import re
 from collections.abc import AsyncIterator
@@ -12,6 +11,7 @@ import aiohttp
 
 from support.machines.processes import Background
 from support.machines.programs import require_program
+from support.waiting import until
 
 # Chromium options that turn off its background traffic and restrict it to this machine.
 OPTIONS = [
@@ -50,8 +50,7 @@ class Tab:
         await self._order("Emulation.setEmulatedMedia", features=[feature])
         # Page.navigate returns once the new page has replaced the old one.
         await self._order("Page.navigate", url=url)
-        while await self.run("document.readyState") != "complete":
-            await asyncio.sleep(0.01)
+        await until(lambda: self.run("document.readyState == 'complete'"), f"loading {url}")
 
     async def run(self, script: str) -> Any:
         """Run a script in the page and return its value, None if it has none."""

@@ -6,6 +6,7 @@ import time
 from pathlib import Path
 
 from support.machines.programs import require_compiler
+from support.waiting import DEADLINE_SECONDS
 
 # A preloaded C library that shifts only the wall clock. Timeouts use the monotonic clock and are
 # not affected.
@@ -82,7 +83,9 @@ class Clock:
         self._ahead_seconds = 0
         self.put_forward(0)
         command = [require_compiler(), "-shared", "-fPIC", "-O1", "-o", str(library)]
-        subprocess.run([*command, "-xc", "-"], input=SHIM, text=True, check=True)
+        subprocess.run(
+            [*command, "-xc", "-"], input=SHIM, text=True, check=True, timeout=DEADLINE_SECONDS
+        )
         self.env = {"LD_PRELOAD": str(library), "CLOCK": str(self._file)}
 
     def put_forward(self, seconds: int) -> None:

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from support.machines.programs import missing, require_program
-from support.waiting import wait_until
+from support.waiting import DEADLINE_SECONDS, wait_until
 
 
 class Disk:
@@ -35,7 +35,12 @@ class Disk:
         option = "rw" if writable else "ro"
         command = ["mount", "-o", f"remount,{option}", str(self.path)]
         wait_until(
-            lambda: subprocess.run(command, capture_output=True, check=False).returncode == 0,
+            lambda: (
+                subprocess.run(
+                    command, capture_output=True, check=False, timeout=DEADLINE_SECONDS
+                ).returncode
+                == 0
+            ),
             60,
             f"{self.path} becomes {option}",
         )
@@ -47,12 +52,14 @@ def disk(path: Path) -> Iterator[Disk]:
     require_program("mount")
     path.mkdir()
     command = ["mount", "-t", "tmpfs", "-o", "size=64k,mode=0755", "rrdns-test", str(path)]
-    mounted = subprocess.run(command, capture_output=True, text=True, check=False)
+    mounted = subprocess.run(
+        command, capture_output=True, text=True, check=False, timeout=DEADLINE_SECONDS
+    )
     if mounted.returncode != 0:
         missing(f"mounting a disk needs root (CAP_SYS_ADMIN): {mounted.stderr.strip()}")
     try:
         yield Disk(path)
     finally:
         # Unmount lazily, so that the mount goes away even if a process still uses it.
-        subprocess.run(["umount", "--lazy", str(path)], check=True)
+        subprocess.run(["umount", "--lazy", str(path)], check=True, timeout=DEADLINE_SECONDS)
         os.rmdir(path)  # noqa: PTH106

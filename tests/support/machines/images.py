@@ -19,11 +19,14 @@ from support.machines.programs import missing, require_program
 _PYTHON = "ca-certificates,python3,python3-dev,python3-venv"
 # pip's other settings may name local directories, which a build cannot see.
 _PIP_SETTINGS = ("index-url", "proxy", "trusted-host", "timeout", "default-timeout")
+_BUILD_SECONDS = 900
 _CERTIFICATES = "/etc/ssl/build-machine.pem"
 
 
 def _output(*command: str) -> str:
-    done = subprocess.run(command, capture_output=True, text=True, check=False)
+    done = subprocess.run(
+        command, capture_output=True, text=True, check=False, timeout=_BUILD_SECONDS
+    )
     assert done.returncode == 0, done.stdout + done.stderr
     return done.stdout
 

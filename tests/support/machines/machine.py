@@ -15,6 +15,7 @@ import yaml
 from support.machines.netns import namespace
 from support.machines.processes import Background, background
 from support.machines.programs import require_program
+from support.waiting import read_line
 from tools.fences import ROOT, fences
 
 # The files of a repository clone that the manual's commands refer to.
@@ -118,7 +119,7 @@ def machine(directory: Path) -> Iterator[Machine]:
         base.wait_for_output("mounted")
         for process in started:
             assert process.stdout is not None
-            assert process.stdout.readline() == "listening 25\n"
+            assert read_line(process.stdout) == "listening 25\n"
         yield Machine(base.pid, directory)
 
 

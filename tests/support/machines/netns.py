@@ -11,6 +11,7 @@ from pathlib import Path
 
 from support.machines.programs import require_namespaces, require_program
 from support.servers.forking import enter
+from support.waiting import DEADLINE_SECONDS
 
 _NUMBERS = itertools.count(1)
 # nftables rules that drop packets to listed addresses. Loading them twice is safe, because the
@@ -39,7 +40,12 @@ class Namespace:
     def run(self, *words: str, stdin: str | None = None) -> str:
         """Run a command in the namespace and return its output; asserts that it succeeds."""
         done = subprocess.run(
-            self.command(*words), capture_output=True, text=True, check=False, input=stdin
+            self.command(*words),
+            capture_output=True,
+            text=True,
+            check=False,
+            input=stdin,
+            timeout=DEADLINE_SECONDS,
         )
         assert done.returncode == 0, f"{words}: {done.stderr}{done.stdout}"
         return done.stdout
@@ -77,7 +83,7 @@ class Namespace:
     ) -> socket.socket:
         """Return a socket of the namespace, for use in this process."""
         with ThreadPoolExecutor(1) as thread:
-            return thread.submit(self._socket_inside, family, kind).result()
+            return thread.submit(self._socket_inside, family, kind).result(DEADLINE_SECONDS)
 
     def _socket_inside(
         self, family: socket.AddressFamily, kind: socket.SocketKind
@@ -111,11 +117,11 @@ def resolv_conf(inside: Namespace, address: str = "127.0.0.1") -> Iterator[None]
 def namespace_of(pid: int) -> Iterator[Namespace]:
     """Give the network namespace of a process a name, so that programs can be started in it."""
     name = f"rrdns-{os.getpid()}-{next(_NUMBERS)}"
-    subprocess.run(["ip", "netns", "attach", name, str(pid)], check=True)
+    subprocess.run(["ip", "netns", "attach", name, str(pid)], check=True, timeout=DEADLINE_SECONDS)
     try:
         yield Namespace(name)
     finally:
-        subprocess.run(["ip", "netns", "del", name], check=True)
+        subprocess.run(["ip", "netns", "del", name], check=True, timeout=DEADLINE_SECONDS)
 
 
 @contextmanager
@@ -123,11 +129,11 @@ def namespace(*addresses: str) -> Iterator[Namespace]:
     """Make a namespace with these addresses; the test is skipped where that is not allowed."""
     require_namespaces()
     name = f"rrdns-{os.getpid()}-{next(_NUMBERS)}"
-    subprocess.run(["ip", "netns", "add", name], check=True)
+    subprocess.run(["ip", "netns", "add", name], check=True, timeout=DEADLINE_SECONDS)
     try:
         inside = Namespace(name)
         inside.run("ip", "link", "set", "lo", "up")
         inside.add_addresses(addresses)
         yield inside
     finally:
-        subprocess.run(["ip", "netns", "del", name], check=True)
+        subprocess.run(["ip", "netns", "del", name], check=True, timeout=DEADLINE_SECONDS)

@@ -84,7 +84,7 @@ class Background:
         """Kill the program and its children with SIGKILL."""
         with suppress(ProcessLookupError):
             os.killpg(self.process.pid, signal.SIGKILL)
-        self.process.wait()
+        self.wait()
 
     def stop(self) -> None:
         """Stop the program with SIGTERM, and kill it if it has not exited after a minute."""

@@ -11,61 +11,86 @@ from typing import NoReturn
 
 import pytest
 
+from support.waiting import DEADLINE_SECONDS
+
 # program -> the Debian package that has it
 PACKAGES = {
+    "amtool": "prometheus-alertmanager",
+    "apt-get": "apt",
+    "bash": "bash",
     "buildah": "buildah",
+    "cc": "gcc",
     "certbot": "certbot python3-certbot-dns-rfc2136",
     "chromium": "chromium",
-    "cc": "gcc",
     "curl": "curl",
     "debootstrap": "debootstrap",
+    "delv": "bind9-dnsutils",
     "dig": "bind9-dnsutils",
     "dnsperf": "dnsperf",
+    "dnssec-keygen": "bind9-utils",
+    "dnssec-signzone": "bind9-utils",
     "dnssec-verify": "bind9-utils",
     "dnsviz": "dnsviz",
-    "stdbuf": "coreutils",
+    "dpkg-deb": "dpkg",
     "etcd": "etcd-server",
     "etcdctl": "etcd-client",
+    "fish": "fish",
+    "gcc": "gcc",
     "gdnsd": "gdnsd",
+    "git": "git",
+    "groff": "groff-base",
+    "initdb": "postgresql",
     "ip": "iproute2",
     "kdig": "knot-dnsutils",
+    "keymgr": "knot",
     "kill": "procps",
     "knotd": "knot",
     "kresd": "knot-resolver",
     "ldns-verify-zone": "ldnsutils",
-    "git": "git",
-    "mariadb-install-db": "mariadb-server",
-    "mariadbd": "mariadb-server",
-    "groff": "groff-base",
+    "lego": "lego",
     "make": "make",
     "man": "man-db",
     "mandoc": "mandoc",
+    "mariadb": "mariadb-server",
+    "mariadb-install-db": "mariadb-server",
+    "mariadbd": "mariadb-server",
+    "mount": "mount",
     "mta-sts-query": "postfix-mta-sts-resolver",
     "named": "bind9",
     "named-compilezone": "bind9-utils",
     "nft": "nftables",
-    "nsenter": "util-linux",
     "nsd": "nsd",
+    "nsenter": "util-linux",
     "nsupdate": "bind9-dnsutils",
     "pdns_server": "pdns-server",
     "pdnsutil": "pdns-server",
+    "pgbouncer": "pgbouncer",
     "php": "php-cli php-curl",
+    "postconf": "postfix",
     "postfix": "postfix",
     "postgres": "postgresql",
+    "posttls-finger": "postfix",
     "prlimit": "util-linux",
     "prometheus": "prometheus",
+    "prometheus-alertmanager": "prometheus-alertmanager",
     "promtool": "prometheus",
-    "amtool": "prometheus-alertmanager",
     "rndc": "bind9-utils",
     "rspamd": "rspamd",
     "setpriv": "util-linux",
     "setsid": "util-linux",
     "sqlite3": "sqlite3",
+    "stdbuf": "coreutils",
     "systemd-analyze": "systemd",
     "unbound": "unbound",
     "unbound-control": "unbound",
     "unshare": "util-linux",
     "zonemaster-cli": "zonemaster-cli",
+    "zsh": "zsh",
+}
+# program -> the command that installs it, if no suitable Debian package has it
+OTHER_SOURCES = {
+    "caddy": "tools/install_test_programs, with micromamba",
+    "hadolint": "make setup",
 }
 
 
@@ -78,12 +103,20 @@ def find_program(name: str) -> str | None:
 
 def require_program(name: str) -> str:
     """Return the path of a program; if it is missing, skip the test with an install hint."""
+    # Checked where the program is installed too, because CI would otherwise never see it.
+    assert _install_command(name), f"add {name} to PACKAGES in {__file__}"
     return find_program(name) or missing(not_installed(name))
 
 
 def not_installed(name: str) -> str:
     """Return the reason for skipping a test that needs this program."""
-    return f"{name} is not installed here: apt-get install {PACKAGES.get(name, name)}"
+    command = _install_command(name)
+    return f"{name} is not installed here" + (f": {command}" if command else "")
+
+
+def _install_command(program: str) -> str | None:
+    name = Path(program).name
+    return f"apt-get install {PACKAGES[name]}" if name in PACKAGES else OTHER_SOURCES.get(name)
 
 
 def require_compiler() -> str:
@@ -129,7 +162,11 @@ def missing(reason: str) -> NoReturn:
 @cache
 def _can_make_namespaces() -> bool:
     name = f"rrdns-try-{os.getpid()}"
-    added = subprocess.run(["ip", "netns", "add", name], capture_output=True, check=False)
+    added = subprocess.run(
+        ["ip", "netns", "add", name], capture_output=True, check=False, timeout=DEADLINE_SECONDS
+    )
     if added.returncode == 0:
-        subprocess.run(["ip", "netns", "del", name], capture_output=True, check=False)
+        subprocess.run(
+            ["ip", "netns", "del", name], capture_output=True, check=False, timeout=DEADLINE_SECONDS
+        )
     return added.returncode == 0

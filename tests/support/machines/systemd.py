@@ -12,7 +12,7 @@ from pathlib import Path
 
 from support.machines.processes import Background
 from support.machines.programs import missing, require_namespaces, require_program
-from support.waiting import wait_until
+from support.waiting import DEADLINE_SECONDS, wait_until
 
 _BOOT = r"""
 set -e
@@ -64,7 +64,12 @@ class Machine:
         """Run a command and return its output; if `good`, assert that it succeeds."""
         environment = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "DEBIAN_FRONTEND": "noninteractive"}
         done = subprocess.run(
-            self.command(*words), capture_output=True, text=True, check=False, env=environment
+            self.command(*words),
+            capture_output=True,
+            text=True,
+            check=False,
+            env=environment,
+            timeout=DEADLINE_SECONDS,
         )
         said = done.stdout + done.stderr
         assert done.returncode == 0 or not good, f"{shlex.join(words)}: {said}\n{self._journal()}"
@@ -76,7 +81,9 @@ class Machine:
 
     def _journal(self) -> str:
         command = self.command("journalctl", "--no-pager", "--lines=40")
-        return subprocess.run(command, capture_output=True, text=True, check=False).stdout
+        return subprocess.run(
+            command, capture_output=True, text=True, check=False, timeout=DEADLINE_SECONDS
+        ).stdout
 
 
 @contextmanager
@@ -109,7 +116,7 @@ def _booted(outer: Background) -> int:
         return 0
     machine = Machine(int(children[0]))
     state = machine.command("systemctl", "is-active", "sysinit.target")
-    done = subprocess.run(state, capture_output=True, check=False)
+    done = subprocess.run(state, capture_output=True, check=False, timeout=DEADLINE_SECONDS)
     return machine.init if done.returncode == 0 else 0
 
 

@@ -47,4 +47,4 @@ def terminal(command: Sequence[str], env: Mapping[str, str]) -> Iterator[Termina
             yield Terminal(person)
         finally:
             process.kill()
-            process.wait()
+            process.wait(DEADLINE_SECONDS)

@@ -17,7 +17,7 @@ from support.machines.processes import background
 from support.machines.programs import require_program
 from support.servers.nsd import nsd
 from support.smtp.tls import issued, trusted
-from support.waiting import wait_until
+from support.waiting import DEADLINE_SECONDS, wait_until
 from support.wire.asking import Dig
 
 ADDRESSES = tuple(f"10.54.0.{number}" for number in range(1, 10))
@@ -172,6 +172,7 @@ def _signed(directory: Path, zone: str, text: str) -> tuple[str, str]:
             capture_output=True,
             text=True,
             check=False,
+            timeout=DEADLINE_SECONDS,
         )
         assert done.returncode == 0, done.stderr
         return done.stdout

@@ -9,7 +9,7 @@ from pathlib import Path
 from support.machines.ports import free_port
 from support.machines.processes import Background, background
 from support.machines.programs import require_program
-from support.waiting import wait_until
+from support.waiting import DEADLINE_SECONDS, wait_until
 
 
 class EtcdServer:
@@ -73,4 +73,5 @@ class EtcdServer:
             text=True,
             check=False,
             env={"ETCDCTL_API": "3", "PATH": "/usr/sbin:/usr/bin:/sbin:/bin"},
+            timeout=DEADLINE_SECONDS,
         )

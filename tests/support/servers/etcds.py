@@ -11,7 +11,7 @@ import trustme
 from support.machines.netns import Namespace
 from support.machines.processes import Background, background
 from support.machines.programs import require_program
-from support.waiting import wait_until
+from support.waiting import DEADLINE_SECONDS, wait_until
 
 PASSWORD = "not for everybody"
 PREFIX = "/rrdns"
@@ -130,4 +130,5 @@ class Etcds:
             text=True,
             check=False,
             env={"ETCDCTL_API": "3", "PATH": "/usr/sbin:/usr/bin:/sbin:/bin"},
+            timeout=DEADLINE_SECONDS,
         )

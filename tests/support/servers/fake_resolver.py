@@ -13,6 +13,7 @@ import pytest
 
 from rrdns.dns.client.resolver import DnsClient
 from rrdns.model.endpoints import Endpoint
+from support.waiting import join
 
 
 class FakeResolver:
@@ -97,10 +98,10 @@ def _parted(record: str) -> tuple[str, int, str, str, str]:
 def fake_resolver(*records: str) -> Iterator[FakeResolver]:
     """Run a resolver while the block runs; a record is like ``a.test. 3600 MX 10 b.test.``."""
     resolver = FakeResolver(records)
-    thread = threading.Thread(target=resolver.serve)
+    thread = threading.Thread(target=resolver.serve, daemon=True)
     thread.start()
     try:
         yield resolver
     finally:
         resolver.stop()
-        thread.join()
+        join(thread)

@@ -90,6 +90,8 @@ REPLACEMENTS = {
 _STARTED_WITH = ("PYTHON", "LANG", "LC_", "LD_", "OPENSSL")
 _IN_NAMESPACE = ["ip", "netns", "exec"]
 _CLONE_NEWNET = 0x40000000
+# This file also runs as a script, which cannot import `support.waiting` at this point.
+_DEADLINE_SECONDS = 120.0
 
 
 def prelude(code):
@@ -121,6 +123,7 @@ class _Origin:
         self.environment = _fixed(environment)
         self._lock = threading.Lock()
         self._link, other = socket.socketpair(socket.AF_UNIX, socket.SOCK_SEQPACKET)
+        self._link.settimeout(_DEADLINE_SECONDS)
         with other:
             words = [sys.executable, __file__, str(other.fileno()), *modules]
             environment = {**environment, "PYTHONUNBUFFERED": "1"}
@@ -132,12 +135,17 @@ class _Origin:
     def close(self):
         """Stop the preloaded parent process."""
         self._link.close()
-        self._process.wait()
+        self._process.wait(_DEADLINE_SECONDS)
 
     def ask(self, request, descriptors=()):
         with self._lock:
             socket.send_fds(self._link, [json.dumps(request).encode()], descriptors)
-            return json.loads(self._link.recv(1 << 16))
+            try:
+                return json.loads(self._link.recv(1 << 16))
+            except TimeoutError:
+                # The next request would take the late reply for its own.
+                self._link.close()
+                raise
 
 
 @cache
@@ -177,7 +185,7 @@ class _ForkedChecker(CheckerProcess):
     def kill(self):
         self.is_gone = True
         self._process.send_signal(signal.SIGKILL)
-        self._process.wait()
+        self._process.wait(_DEADLINE_SECONDS)
 
 
 def forked(command, output, errors, env=None, pass_fds=()):
@@ -222,7 +230,7 @@ class Forked:
             self.returncode = self._origin.ask({"pid": self.pid})
         return self.returncode
 
-    def wait(self, timeout=None):
+    def wait(self, timeout=_DEADLINE_SECONDS):
         if self.poll() is None:
             ended = os.pidfd_open(self.pid)
             try:
@@ -279,10 +287,12 @@ def _serve(link):
         request = json.loads(data)
         if "pid" in request:
             pid, status = os.waitpid(request["pid"], os.WNOHANG)
-            answer = os.waitstatus_to_exitcode(status) if pid else None
-        elif not (answer := os.fork()):
-            link.close()
+            link.send(json.dumps(os.waitstatus_to_exitcode(status) if pid else None).encode())
+        elif not os.fork():
+            # The fork itself replies, once its process group exists: the test may kill it at once.
             os.setsid()
+            link.send(json.dumps(os.getpid()).encode())
+            link.close()
             _renumber(descriptors, request["descriptors"])
             # The inherited objects remember what kind of file they were opened on.
             sys.stdout, sys.stderr = (
@@ -298,7 +308,6 @@ def _serve(link):
             return
         for descriptor in descriptors:
             os.close(descriptor)
-        link.send(json.dumps(answer).encode())
 
 
 def _run(program):

@@ -7,6 +7,7 @@ from pathlib import Path
 
 from support.machines.programs import require_program
 from support.servers import shipped
+from support.waiting import DEADLINE_SECONDS
 
 SHIPPED = Path(__file__).parents[3] / "config/secondaries"
 PDNS_SCHEMA = Path("/usr/share/pdns-backend-sqlite3/schema/schema.sqlite3.sql")
@@ -66,7 +67,13 @@ def _powerdns(place: Place) -> list[str]:
     content = shipped.adapted(SHIPPED / "pdns.sql", place, {"198.51.100.53:53": primary})
     database = place.directory / "pdns.sqlite3"
     for script in (PDNS_SCHEMA.read_text(), content):
-        subprocess.run(["sqlite3", str(database)], input=script, text=True, check=True)
+        subprocess.run(
+            ["sqlite3", str(database)],
+            input=script,
+            text=True,
+            check=True,
+            timeout=DEADLINE_SECONDS,
+        )
     return shipped.powerdns(SHIPPED / "pdns.conf", place, {})
 
 

@@ -8,6 +8,7 @@ from pathlib import Path
 from support.machines.netns import Namespace
 from support.machines.programs import require_program
 from support.servers.nsd import nsd
+from support.waiting import DEADLINE_SECONDS
 
 ADDRESS = "198.18.0.1"
 _SERVER = "a.rootserver."
@@ -44,5 +45,7 @@ def sign(directory: Path, zone: str, text: str) -> str:
         [keygen, "-q", "-K", str(keys), "-a", "ECDSAP256SHA256", "-f", "KSK", zone],
         [signzone, "-q", "-S", "-z", "-K", str(keys), "-o", zone, "-f", f"{zone}signed", "zone"],
     ):
-        subprocess.run(command, cwd=directory, check=True, capture_output=True)
+        subprocess.run(
+            command, cwd=directory, check=True, capture_output=True, timeout=DEADLINE_SECONDS
+        )
     return (directory / f"{zone}signed").read_text()

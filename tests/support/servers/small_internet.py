@@ -167,6 +167,7 @@ class SmallInternet:
 
     def _metrics(self) -> str:
         with socket.socket(socket.AF_UNIX) as control:
+            control.settimeout(60)
             control.connect(str(self.directory / "control.sock"))
             control.sendall(b"GET /metrics HTTP/1.0\r\n\r\n")
             reply = http.client.HTTPResponse(control)

@@ -14,6 +14,7 @@ from rrdns.model.rrtypes import ANY
 from support.machines.ports import free_port
 from support.machines.processes import Background
 from support.servers.serving import configuration, fetch, serving
+from support.waiting import join
 from support.wire.load import ask_in_turn
 from support.wire.metrics_page import samples_of
 from support.wire.queries import make_query
@@ -93,6 +94,7 @@ def udp(port: int, source: str = "127.0.0.1") -> socket.socket:
     """Return a UDP socket connected to a loopback port, from the loopback address `source`."""
     sender = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
     sender.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4 << 20)
+    sender.settimeout(DEADLINE_SECONDS)
     sender.bind((source, 0))
     sender.connect(("127.0.0.1", port))
     return sender
@@ -135,14 +137,16 @@ class Flood:
     @contextlib.contextmanager
     def running(self, port: int, per_second: int, source: str = "127.0.0.1") -> Iterator[None]:
         """Flood while the block runs."""
-        thread = threading.Thread(target=self._run, args=(port, per_second // 10, source))
+        thread = threading.Thread(
+            target=self._run, args=(port, per_second // 10, source), daemon=True
+        )
         self._stop.clear()
         thread.start()
         try:
             yield
         finally:
             self._stop.set()
-            thread.join()
+            join(thread)
 
     def send(self, sender: socket.socket, count: int) -> None:
         """Send one burst."""

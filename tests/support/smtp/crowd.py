@@ -8,6 +8,7 @@ from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
 
 from support.smtp.peers import Handler
+from support.waiting import join
 from support.wire.accepting import accepting, stop_listening
 
 
@@ -51,7 +52,7 @@ def crowd(handlers: Mapping[str, Handler]) -> Iterator[dict[str, Served]]:
         await end.wait()
         await stop_listening(*servers)
 
-    thread = threading.Thread(target=lambda: asyncio.run(serve()))
+    thread = threading.Thread(target=lambda: asyncio.run(serve()), daemon=True)
     thread.start()
     assert ready.wait(20)
     try:
@@ -59,4 +60,4 @@ def crowd(handlers: Mapping[str, Handler]) -> Iterator[dict[str, Served]]:
     finally:
         [(loop, end)] = loops
         loop.call_soon_threadsafe(end.set)
-        thread.join()
+        join(thread)

@@ -1,6 +1,6 @@
 """Many small SMTP servers, one process each, that can be killed, paused or made to refuse mail.
 
-`python farm.py PLACE...` runs the servers; the class `Farm` controls them from a test.
+`python -m support.smtp.farm PLACE...` runs the servers; `Farm` controls them from a test.
 """
 
 import asyncio
@@ -12,6 +12,8 @@ import sys
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from pathlib import Path
+
+from support.waiting import DEADLINE_SECONDS, read_line
 
 _PR_SET_PDEATHSIG = 1
 
@@ -25,7 +27,8 @@ class Farm:
     def __init__(self, places: Sequence[str], prefix: Sequence[str]) -> None:
         self.pids: dict[str, int] = {}
         self.process = subprocess.Popen(
-            [*prefix, sys.executable, str(Path(__file__)), *places],
+            [*prefix, sys.executable, "-m", "support.smtp.farm", *places],
+            cwd=Path(__file__).parents[2],
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
             text=True,
@@ -40,7 +43,7 @@ class Farm:
 
     def _learn(self) -> None:
         assert self.process.stdout is not None
-        place, pid = self.process.stdout.readline().split()
+        place, pid = read_line(self.process.stdout).split()
         self.pids[place] = int(pid)
 
     def send(self, place: str, number: signal.Signals) -> None:
@@ -56,7 +59,7 @@ class Farm:
     def close(self) -> None:
         """Kill the parent process, and with it all SMTP servers."""
         self.process.kill()
-        self.process.communicate()
+        self.process.communicate(timeout=DEADLINE_SECONDS)
 
 
 @contextmanager

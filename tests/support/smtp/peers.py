@@ -9,6 +9,7 @@ from dataclasses import replace
 
 from rrdns.model.targets import ProbeResult, ProbeSettings, Reason, Target
 from rrdns.prober.probe import TranscriptLine, probe
+from support.waiting import DEADLINE_SECONDS, join
 
 PATIENT = ProbeSettings(
     connect_timeout_seconds=30, banner_timeout_seconds=30, command_timeout_seconds=30
@@ -35,7 +36,8 @@ async def peer(handler: Handler, address: str = "127.0.0.1") -> AsyncIterator[in
     server = await asyncio.start_server(serve, address, 0)
     async with server:
         yield server.sockets[0].getsockname()[1]
-        await done.wait()
+        async with asyncio.timeout(DEADLINE_SECONDS):
+            await done.wait()
 
 
 def script(*turns: bytes, pause: float = 0.0, piece: int = 65536) -> Handler:
@@ -93,9 +95,9 @@ def peer_in_a_thread(handler: Handler, address: str = "127.0.0.1") -> Iterator[i
         async with peer(handler, address) as port:
             ports.put(port)
 
-    thread = threading.Thread(target=lambda: asyncio.run(serve()))
+    thread = threading.Thread(target=lambda: asyncio.run(serve()), daemon=True)
     thread.start()
     try:
-        yield ports.get()
+        yield ports.get(timeout=DEADLINE_SECONDS)
     finally:
-        thread.join()
+        join(thread)

@@ -13,7 +13,7 @@ import trustme
 from support.machines.ports import free_port
 from support.machines.processes import Background
 from support.machines.programs import missing, require_namespaces, require_program
-from support.waiting import wait_until
+from support.waiting import DEADLINE_SECONDS, wait_until
 
 HOST = "mx1.example.com"
 RECIPIENT = "postmaster@customer.test"
@@ -102,14 +102,16 @@ def postfix(certificate: trustme.LeafCert) -> Iterator[Postfix]:
         missing("Postfix is started by root")
     require_namespaces()
     config = ["postconf", "-d", "-h", "daemon_directory"]
-    daemons = subprocess.run(config, capture_output=True, text=True, check=True).stdout.strip()
+    daemons = subprocess.run(
+        config, capture_output=True, text=True, check=True, timeout=DEADLINE_SECONDS
+    ).stdout.strip()
     # Not below pytest's own directory: Postfix's daemons are another user, who may not go there.
     with tempfile.TemporaryDirectory(prefix="rrdns-postfix-") as directory:
         root = Path(directory)
         root.chmod(0o755)
         for name in ("config", "spool", "data"):
             (root / name).mkdir()
-        subprocess.run(["chown", "postfix", root / "data"], check=True)
+        subprocess.run(["chown", "postfix", root / "data"], check=True, timeout=DEADLINE_SECONDS)
         certificate.private_key_and_cert_chain_pem.write_to_path(str(root / "chain.pem"))
         ports = {name: free_port() for name in ("screened", "plain", "proxied")}
         ports["plain6"] = free_port("::1")

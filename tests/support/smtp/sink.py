@@ -12,6 +12,7 @@ from pathlib import Path
 from support.machines.netns import Namespace
 from support.machines.processes import Background
 from support.machines.programs import missing, require_program
+from support.waiting import DEADLINE_SECONDS
 
 RECIPIENT = "ops@customer.test"
 _MAIN = """\
@@ -78,7 +79,9 @@ def mailbox(inside: Namespace) -> Iterator[Mailbox]:
     if os.geteuid() != 0:
         missing("Postfix is started by root")
     asked = ["postconf", "-d", "-h", "daemon_directory"]
-    daemons = subprocess.run(asked, capture_output=True, text=True, check=True).stdout.strip()
+    daemons = subprocess.run(
+        asked, capture_output=True, text=True, check=True, timeout=DEADLINE_SECONDS
+    ).stdout.strip()
     # Postfix's daemons are other users, who may not go below pytest's own directory.
     with tempfile.TemporaryDirectory(prefix="rrdns-mailbox-") as directory:
         root = Path(directory)
@@ -86,13 +89,18 @@ def mailbox(inside: Namespace) -> Iterator[Mailbox]:
         for name in ("config", "spool", "data", "mail"):
             (root / name).mkdir()
         for name in ("data", "mail"):
-            subprocess.run(["chown", "postfix", root / name], check=True)
+            subprocess.run(["chown", "postfix", root / name], check=True, timeout=DEADLINE_SECONDS)
         user = (root / "data").stat().st_uid
         main = _MAIN.format(root=root, daemons=daemons, recipient=RECIPIENT, user=user)
         (root / "config/main.cf").write_text(main)
         (root / "config/master.cf").write_text(_MASTER)
         config = str(root / "config")
-        subprocess.run([command, "-c", config, "check"], check=False, capture_output=True)
+        subprocess.run(
+            [command, "-c", config, "check"],
+            check=False,
+            capture_output=True,
+            timeout=DEADLINE_SECONDS,
+        )
         # Postfix leaves its session; as the first process of a namespace it takes all with it.
         first = ["unshare", "--pid", "--fork", "--kill-child", f"{daemons}/master", "-i"]
         running = Background(inside.command(*first, "-c", config), root / "log")

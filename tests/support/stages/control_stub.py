@@ -8,6 +8,8 @@ from http.server import BaseHTTPRequestHandler
 from socketserver import ThreadingMixIn, UnixStreamServer
 from typing import Any
 
+from support.waiting import join
+
 
 class ControlStub(ThreadingMixIn, UnixStreamServer):
     """`replies` maps (method, path) to (status, JSON); `bodies` records the PUT request bodies."""
@@ -54,8 +56,11 @@ def control_stub(path: str) -> Iterator[ControlStub]:
     """Listen on a Unix socket while the block runs."""
     with ControlStub(path, _Handler) as server:
         server.replies, server.bodies = {}, []
-        thread = threading.Thread(target=server.serve_forever, args=(0.01,))
+        thread = threading.Thread(target=server.serve_forever, args=(0.01,), daemon=True)
         thread.start()
-        yield server
-        server.shutdown()
-        thread.join()
+        try:
+            yield server
+        finally:
+            # `shutdown` waits without a limit.
+            threading.Thread(target=server.shutdown, daemon=True).start()
+            join(thread)

@@ -139,7 +139,8 @@ class Stage:
             asker.setblocking(False)
             asker.connect(("127.0.0.1", self.port))
             asker.send(packet)
-            return await loop.sock_recv(asker, 4096)
+            async with asyncio.timeout(DEADLINE_SECONDS):
+                return await loop.sock_recv(asker, 4096)
 
     async def addresses(self) -> set[str]:
         """Query mx1 for a full rotation; return the addresses that were listed first."""

@@ -106,12 +106,14 @@ def framed(*packets: bytes) -> bytes:
 
 
 async def message(reader: asyncio.StreamReader) -> bytes:
-    return await reader.readexactly(int.from_bytes(await reader.readexactly(2), "big"))
+    async with asyncio.timeout(DEADLINE_SECONDS):
+        return await reader.readexactly(int.from_bytes(await reader.readexactly(2), "big"))
 
 
 async def is_cut(reader: asyncio.StreamReader) -> bool:
     with suppress(ConnectionResetError):
-        return await reader.read() == b""
+        async with asyncio.timeout(DEADLINE_SECONDS):
+            return await reader.read() == b""
     return True
 
 

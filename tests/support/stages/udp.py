@@ -18,6 +18,7 @@ from rrdns.server.mmsg import MSG_DONTWAIT
 from rrdns.server.sockets import bind_all
 from rrdns.table.table import Table
 from support.stages.executors import require_native
+from support.waiting import join
 from support.worlds.tables import usual
 
 CONFIG, SNAPSHOT, TABLE = usual()
@@ -148,7 +149,7 @@ class NativeStaged(_Either):
     def __init__(self, kind: Kind, address: str, port: int, limits: Limits, table: Table) -> None:
         super().__init__(kind, address, port, limits, table)
         self._ends, self._end = socket.socketpair()
-        self._control = threading.Thread(target=self._answer_misses)
+        self._control = threading.Thread(target=self._answer_misses, daemon=True)
 
     def start(self) -> None:
         super().start()
@@ -158,7 +159,7 @@ class NativeStaged(_Either):
         # Stop the helper thread before the loop, in the same order as the real service.
         if self._control.is_alive():
             self._end.send(b"x")
-            self._control.join()
+            join(self._control)
         self._end.close()
         self._ends.close()
         super().stop()

@@ -8,6 +8,7 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 
 from support.machines.netns import Namespace
+from support.waiting import join
 from support.wire.queries import make_query, opt
 
 _PAUSE_SECONDS = 0.02
@@ -91,10 +92,10 @@ def watching(
                 return None
             return reply
 
-        thread = threading.Thread(target=seen.ask_until, args=(stop, ask))
+        thread = threading.Thread(target=seen.ask_until, args=(stop, ask), daemon=True)
         thread.start()
         try:
             yield seen
         finally:
             stop.set()
-            thread.join()
+            join(thread)

@@ -56,6 +56,7 @@ class Dig:
             capture_output=True,
             text=True,
             check=False,
+            timeout=2 * _DEADLINE_SECONDS,
         )
         assert done.returncode == 0 or not check, done.stdout + done.stderr
         return parse(done.stdout)

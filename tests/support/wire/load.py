@@ -70,4 +70,4 @@ def lossless_load(port: int, queries: Sequence[bytes], minimum: int) -> Iterator
             yield
         finally:
             may_end.set()
-        load.result()
+        load.result(_DEADLINE_SECONDS)
