@@ -8,6 +8,7 @@ import sys
 from collections.abc import Callable, Iterator
 from functools import cache
 from pathlib import Path
+from tempfile import TemporaryDirectory
 
 import pytest
 from hypothesis import HealthCheck, settings
@@ -15,7 +16,7 @@ from hypothesis.internal.conjecture import providers
 from hypothesis.internal.constants_ast import Constants
 from support.machines import missing_programs
 from support.machines.ports import free_port
-from support.machines.programs import require_program
+from support.machines.programs import path_without_programs, require_program
 from support.stages.executors import MAKERS, Maker
 
 from tools import packages
@@ -45,9 +46,9 @@ signal.signal(signal.SIGINT, signal.default_int_handler)
 # Allow bytecode caching, or each server that a test starts would compile all modules again.
 os.environ.pop("PYTHONDONTWRITEBYTECODE", None)
 
-# Add the sbin directories to PATH: `require_program` searches them, and some tests then start the
-# program by its bare name.
-os.environ["PATH"] = f"{os.environ.get('PATH', os.defpath)}:/usr/sbin:/sbin"
+# Debian keeps daemons in sbin, which is not on every user's path. The Caddy of
+# tools/install_test_programs takes precedence over Debian's.
+os.environ["PATH"] = f"/opt/caddy/bin:{os.environ.get('PATH', os.defpath)}:/usr/sbin:/sbin"
 
 # The longest test files start first, so that a parallel run does not wait for them at the end.
 LONGEST = (
@@ -76,11 +77,16 @@ LONGEST = (
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
-    """Add the option with which `make test` divides the tests between its two runs."""
+    """Add the options that tools/run_tests.py uses."""
     parser.addoption(
         "--part",
         choices=("pure", "others"),
         help="collect only the unit tests of the pure modules, or only the other tests",
+    )
+    parser.addoption(
+        "--hide-programs",
+        action="store_true",
+        help="run as on a machine that has none of the optional programs",
     )
 
 
@@ -100,8 +106,15 @@ def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool 
 
 
 def pytest_configure(config: pytest.Config) -> None:
-    """Skip the tests whose programs are not installed."""
+    """Skip the tests whose programs are not installed, or are hidden."""
     config.pluginmanager.register(missing_programs)
+    # On Python 3.14, Hypothesis takes its own generator for garbage, because `gc.get_referrers`
+    # does not see what `gc.freeze` has set aside.
+    config.addinivalue_line("filterwarnings", "ignore:It looks like `register_random`")
+    if config.getoption("hide_programs"):
+        directory = TemporaryDirectory(prefix="rrdns-programs-")
+        config.add_cleanup(directory.cleanup)
+        os.environ["PATH"] = path_without_programs(Path(directory.name))
 
 
 @pytest.hookimpl(wrapper=True)

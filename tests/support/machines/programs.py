@@ -96,9 +96,18 @@ OTHER_SOURCES = {
 
 def find_program(name: str) -> str | None:
     """Return the path of a program, or None if it is not installed."""
-    # Debian keeps daemons in sbin, which is not on every user's path. The Caddy of
-    # tools/install_test_programs takes precedence over Debian's.
-    return shutil.which(name, path=f"/opt/caddy/bin:{os.environ.get('PATH', '')}:/usr/sbin:/sbin")
+    return shutil.which(name)
+
+
+def path_without_programs(directory: Path) -> str:
+    """Fill a directory with links to all but the optional programs; return it as a PATH."""
+    names = {file.name for place in os.get_exec_path() for file in Path(place).glob("*")}
+    for name in names - PACKAGES.keys() - OTHER_SOURCES.keys():
+        if program := find_program(name):
+            (directory / name).symlink_to(Path(program).absolute())
+    # Some tests run programs as another user.
+    directory.chmod(0o755)
+    return str(directory)
 
 
 def require_program(name: str) -> str:
