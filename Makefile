@@ -42,7 +42,7 @@ SHARE = $(DESTDIR)$(LOCAL)/share
 NATIVE := $(wildcard $(foreach at,rrdns/*/_* rrdns/*/*/_* rrdns/*/native/* rrdns/*/*/native/*,$(at).pyx $(at).pxd $(at).pxi))
 
 .DEFAULT_GOAL := help
-.PHONY: _libraries _editable help setup run test test-slow test-all test-newest test-lowest check bench bench-failover cuts fuzz fuzz-native fmt docs lock dist wheel install deb try-deb
+.PHONY: _libraries _editable help setup run test test-hidden test-slow test-all test-newest test-lowest check bench bench-failover cuts fuzz fuzz-native fmt docs lock dist wheel install deb try-deb
 
 help: ## show this list
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "make %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -87,6 +87,9 @@ run: $(RUNS) ## start the demo: DNS on 127.0.0.1:5300, HTTP on 127.0.0.1:9353
 
 test: setup ## run all but the slow tests; COVERAGE=1 adds the coverage check
 	@JOBS=$(JOBS) COVERAGE=$(COVERAGE) $(BIN)/python -m tools.run_tests $(ARGS)
+
+test-hidden: $(if $(ARGS),setup,test) ## run the tests, then again those that need a program, with the programs hidden
+	@JOBS=$(JOBS) $(BIN)/python -m tools.run_tests --hidden $(ARGS)
 
 test-slow: setup ## run only the slow tests: sanitizers, packages, the image, labs of real programs
 	@JOBS=$(JOBS) $(BIN)/python -m tools.run_tests --slow $(ARGS)

@@ -84,6 +84,12 @@ def pytest_addoption(parser: pytest.Parser) -> None:
         help="collect only the unit tests of the pure modules, or only the other tests",
     )
     parser.addoption(
+        "--list-program-users",
+        type=Path,
+        metavar="FILE",
+        help="append to FILE the tests that need an optional program",
+    )
+    parser.addoption(
         "--hide-programs",
         action="store_true",
         help="run as on a machine that has none of the optional programs",
@@ -115,6 +121,7 @@ def pytest_configure(config: pytest.Config) -> None:
         directory = TemporaryDirectory(prefix="rrdns-programs-")
         config.add_cleanup(directory.cleanup)
         os.environ["PATH"] = path_without_programs(Path(directory.name))
+        os.environ.pop("CI", None)
 
 
 @pytest.hookimpl(wrapper=True)

@@ -1,4 +1,4 @@
-"""Runs pytest for `make test` and, with `--slow`, for `make test-slow`; adds up the results.
+"""Runs pytest for `make test`, `test-slow` (`--slow`) and `test-hidden` (`--hidden`).
 
 `make test` runs the tests that are not marked `slow`; if COVERAGE is set, it also checks the
 coverage of the pure modules. With arguments, it runs pytest once on them, slow tests included.
@@ -16,6 +16,8 @@ from xml.etree import ElementTree
 from tools import packages
 
 INSTALL_COMMAND = "tools/install_test_programs"
+# The tests that needed an optional program in the last `make test`, one on each line.
+_PROGRAM_USERS = packages.ROOT / "build/program-users.txt"
 _QUICK = ("-m", "not slow", "--quiet")
 _COVERAGE = ("--cov=rrdns", "--cov-branch", "--cov-report=")
 # Keep the collection order, which starts the longest test files first.
@@ -61,9 +63,10 @@ def run_quick(jobs: str, *, with_coverage: bool) -> Result:
     """Run the tests that are not slow; optionally require full coverage of the pure modules."""
     # The tests of the pure (I/O-free) modules are many and tiny. Collecting them in each worker and
     # reporting from there would double their cost, so they get one process beside the workers.
+    quick = (*_QUICK, f"--list-program-users={_PROGRAM_USERS}")
     pure, others = run_pytest(
-        ["--part=pure", *_QUICK, *(_COVERAGE if with_coverage else ())],
-        ["--part=others", *_QUICK, *_PARALLEL, f"--numprocesses={jobs}"],
+        ["--part=pure", *quick, *(_COVERAGE if with_coverage else ())],
+        ["--part=others", *quick, *_PARALLEL, f"--numprocesses={jobs}"],
     )
     if pure.status:
         print("FAILED: the tests of the pure modules; see the first report above.")  # noqa: T201
@@ -75,6 +78,15 @@ def run_slow(jobs: str, arguments: Sequence[str]) -> Result:
     """Run the slow tests: all of them in parallel, or those that the arguments select."""
     parallel = (*_PARALLEL, f"--numprocesses={jobs}")
     return run_pytest(["-m", "slow", *(arguments or parallel)])[0]
+
+
+def run_hidden(jobs: str, arguments: Sequence[str]) -> Result:
+    """Hide the optional programs, and run the given tests or those that needed such a program."""
+    if not arguments:
+        users = sorted(set(_PROGRAM_USERS.read_text().splitlines()))
+        arguments = [*_QUICK, *_PARALLEL, f"--numprocesses={jobs}", *users]
+    # Skips are expected here, so report only failures and errors.
+    return run_pytest(["--hide-programs", "-rfE", *arguments])[0]
 
 
 def summary(skipped: int, *, is_root: bool) -> str:
@@ -103,7 +115,11 @@ def main(arguments: Sequence[str]) -> int:
     match arguments:
         case ["--slow", *selection]:
             result = run_slow(jobs, selection)
+        case ["--hidden", *selection]:
+            return run_hidden(jobs, selection).status
         case []:
+            _PROGRAM_USERS.parent.mkdir(exist_ok=True)
+            _PROGRAM_USERS.write_text("")
             result = run_quick(jobs, with_coverage=bool(os.environ.get("COVERAGE")))
         case _:
             [result] = run_pytest(arguments)

@@ -33,12 +33,12 @@ def test_a_changed_extension_source_is_rebuilt(
     assert {"pyproject.toml", "setup.py", *locks, *map(str, sources)} == set(needed.split())
 
 
-def test_ci_runs_the_quick_and_the_slow_tests_once(require_program: Callable[[str], str]) -> None:
+def test_ci_runs_the_quick_hidden_and_slow_tests(require_program: Callable[[str], str]) -> None:
     calls = re.findall(r"^make (.*)$", (ROOT / ".ci/run").read_text(), re.MULTILINE)
     commands = "".join(
         make(require_program, "--dry-run", "--old-file=setup", *call.split()) for call in calls
     )
-    assert re.findall(r"tools\.run_tests *(\S*)", commands) == ["", "--slow"]
+    assert re.findall(r"tools\.run_tests *(\S*)", commands) == ["", "--hidden", "--slow"]
     assert " COVERAGE=1 " in commands
     assert "pytest" not in commands
 

@@ -143,6 +143,27 @@ def test_each_run_has_its_own_status_and_its_output_in_order(
     assert output.index("1 skipped") < output.index("test_second.py") < output.index("1 failed")
 
 
+def test_the_tests_that_need_programs_are_listed_and_skip_when_those_are_hidden(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    require_program("bash")
+    (tmp_path / "test_some.py").write_text(
+        "import subprocess\n"
+        "def test_asks(require_program): require_program('bash')\n"
+        "def test_starts(): subprocess.run(['bash', '-c', ''])\n"
+        "def test_plain(): subprocess.run(['sh', '-c', ''])\n"
+    )
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv("CI", "true")
+    monkeypatch.setenv("PYTHONPATH", f"{ROOT}:{ROOT}/tests")
+    monkeypatch.setenv("PYTEST_DISABLE_PLUGIN_AUTOLOAD", "1")
+    plugins = ["-p", "conftest", "--tb=native", "--assert=plain"]
+    assert run_tests.run_pytest([*plugins, "--list-program-users=users"]) == [(0, 0)]
+    users = Path("users").read_text().splitlines()
+    assert users == ["test_some.py::test_asks", "test_some.py::test_starts"]
+    assert run_tests.run_hidden("1", plugins) == run_tests.Result(status=0, skipped=2)
+
+
 def test_ci_uses_the_same_install_command() -> None:
     assert os.access(ROOT / run_tests.INSTALL_COMMAND, os.X_OK)
     assert run_tests.INSTALL_COMMAND in (ROOT / ".ci/run").read_text().split()

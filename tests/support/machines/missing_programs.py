@@ -8,6 +8,8 @@ A failure is attributed to a program that is not installed if
 - a shell or a wrapper such as `ip netns exec` reported that it could not, or
 - the test started a command line that names the program, and `PACKAGES` knows it as one. This
   covers wrappers whose output the test discards.
+
+With `--list-program-users`, it also lists the tests that need a program, for `make test-hidden`.
 """
 
 import os
@@ -19,7 +21,7 @@ from functools import wraps
 
 import pytest
 
-from support.machines.programs import PACKAGES, find_program, is_ci, not_installed
+from support.machines.programs import PACKAGES, find_program, is_ci, not_installed, required
 
 # A bare name, or a path in a system directory: a missing file of the project is a real failure.
 _PROGRAM = r"((?:/(?:usr|bin|sbin|opt)/[\w.+/-]*)?[\w.+-]+)"
@@ -47,14 +49,22 @@ def pytest_configure() -> None:
         _command_lines.append(" ".join(map(os.fsdecode, words)))
         start(process, args, *others, **options)
 
-    if not is_ci():
-        subprocess.Popen.__init__ = record_and_start
+    subprocess.Popen.__init__ = record_and_start
 
 
 @pytest.hookimpl(tryfirst=True)
 def pytest_runtest_setup() -> None:
-    """Forget the command lines of the previous test."""
+    """Forget the programs of the previous test."""
     _command_lines.clear()
+    required.clear()
+
+
+def pytest_runtest_teardown(item: pytest.Item) -> None:
+    """List the test's function if it has asked for an optional program, or has started one."""
+    path = item.config.getoption("list_program_users")
+    if path and (required or any(_started_programs())):
+        with path.open("a") as file:
+            file.write(item.nodeid.partition("[")[0] + "\n")
 
 
 @pytest.hookimpl(wrapper=True)
@@ -87,6 +97,10 @@ def _suspects(failure: BaseException, output: str) -> Iterator[str]:
         output += f"\n{error}\n{os.fsdecode(getattr(error, 'stderr', None) or '')}"
     for pattern in _LAUNCH_ERRORS:
         yield from pattern.findall(output)
+    yield from _started_programs()
+
+
+def _started_programs() -> Iterator[str]:
     for line in _command_lines:
         yield from (word for word in re.split(r"[\s;|&()]+", line) if word in PACKAGES)
 

@@ -92,6 +92,8 @@ OTHER_SOURCES = {
     "caddy": "tools/install_test_programs, with micromamba",
     "hadolint": "make setup",
 }
+# The programs that the running test has asked for; `missing_programs` reads and clears it.
+required: set[str] = set()
 
 
 def find_program(name: str) -> str | None:
@@ -114,6 +116,7 @@ def require_program(name: str) -> str:
     """Return the path of a program; if it is missing, skip the test with an install hint."""
     # Checked where the program is installed too, because CI would otherwise never see it.
     assert _install_command(name), f"add {name} to PACKAGES in {__file__}"
+    required.add(name)
     return find_program(name) or missing(not_installed(name))
 
 
