@@ -8,6 +8,7 @@ from random import Random
 
 import pytest
 from support.machines.programs import require_program
+from support.waiting import DEADLINE_SECONDS
 from support.zones.shapes import MAKERS
 
 from rrdns.config.document import Document
@@ -43,7 +44,11 @@ def bind(path: Path, apex: Name) -> Records | None:
     """Return the records that BIND would serve from a zone file, or None if it rejects the file."""
     command = ["named-compilezone", "-q", "-i", "none", "-k", "ignore", "-o", "-"]
     done = subprocess.run(
-        [*command, to_text(apex), path], capture_output=True, cwd=path.parent, check=False
+        [*command, to_text(apex), path],
+        capture_output=True,
+        cwd=path.parent,
+        check=False,
+        timeout=DEADLINE_SECONDS,
     )
     if done.returncode:
         return None

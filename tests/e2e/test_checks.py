@@ -137,6 +137,8 @@ def test_reasons(tmp_path: Path) -> None:
         r'^rrdns_tlsa_state\{.*host="b-new.*state="mismatch"\} 1\.0$', page, re.MULTILINE
     )
     # A node that several hosts share still gets one health check at a time, at the normal interval.
-    assert {name: one.most_under_way for name, one in peers.items()} == dict.fromkeys(peers, 1)
+    # A silent peer cannot tell: on a busy machine, it accepts connections that have already ended.
+    talking = {name: one for name, one in peers.items() if one.handler is not silent}
+    assert {name: one.most_under_way for name, one in talking.items()} == dict.fromkeys(talking, 1)
     pace = (good.came_at[-1] - started_at) / (len(good.came_at) - 1)
     assert pace > 0.2

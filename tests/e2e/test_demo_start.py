@@ -13,7 +13,7 @@ from typing import NamedTuple
 import pytest
 from support.servers.control import Control
 from support.servers.serving import RRDNS, rrdns
-from support.waiting import wait_until
+from support.waiting import read_line, wait_until
 
 
 class Demo(NamedTuple):
@@ -70,11 +70,10 @@ def _started(directory: Path, *arguments: str) -> Iterator[subprocess.Popen[str]
 def demo(tmp_path: Path) -> Iterator[Demo]:
     with _started(tmp_path, "--port", "0", "--http-port", "0", "--smtp-port", "0") as process:
         assert process.stdout is not None
-        lines = iter(process.stdout.readline, "")
         advice = ""
         while "Ctrl-C" not in advice:
-            line = next(lines, None)
-            assert line is not None, (tmp_path / "log").read_text()
+            line = read_line(process.stdout)
+            assert line, (tmp_path / "log").read_text()
             advice += line
         yield Demo(process, tmp_path, advice)
 

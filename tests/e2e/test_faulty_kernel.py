@@ -10,7 +10,7 @@ import pytest
 from support.machines.programs import require_compiler
 from support.servers.victim import DEADLINE_SECONDS, Victim, udp, victim
 from support.stages.executors import require_native
-from support.waiting import wait_until
+from support.waiting import DEADLINE_SECONDS, wait_until
 from support.wire.queries import make_query
 
 from rrdns.model.rrtypes import ANY
@@ -82,7 +82,7 @@ def shim(tmp_path_factory: pytest.TempPathFactory) -> Path:
     library = directory / "shim.so"
     source = str(directory / "shim.c")
     command = [require_compiler(), "-shared", "-fPIC", "-o", str(library), source, "-ldl"]
-    subprocess.run(command, check=True)
+    subprocess.run(command, check=True, timeout=DEADLINE_SECONDS)
     return library
 
 

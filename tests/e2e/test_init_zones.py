@@ -21,7 +21,7 @@ from support.machines.processes import Background, background
 from support.machines.programs import require_program
 from support.servers.nsd import nsd
 from support.servers.serving import nodes_at, rrdns, serving
-from support.waiting import wait_until
+from support.waiting import DEADLINE_SECONDS, wait_until
 from support.wire.asking import Dig
 
 pytestmark = pytest.mark.slow
@@ -164,7 +164,7 @@ class Lab:
 
     def _run(self, *command):
         options = {"capture_output": True, "text": True, "cwd": self.directory}
-        return subprocess.run(command, check=True, **options).stdout
+        return subprocess.run(command, check=True, timeout=DEADLINE_SECONDS, **options).stdout
 
     @contextmanager
     def published(self, zone, records):

@@ -8,7 +8,7 @@ from threading import Event, Thread
 
 import pytest
 from support.servers.serving import serving
-from support.waiting import wait_until
+from support.waiting import join, wait_until
 from support.wire.queries import make_query
 from support.worlds.tables import rcode
 
@@ -69,7 +69,7 @@ def asked(port: int) -> Iterator[list[_Asker]]:
     yield askers
     for asker in askers:
         asker.stopping.set()
-        asker.join()
+        join(asker)
 
 
 @pytest.mark.parametrize("executor", ["auto", "python"])
@@ -96,7 +96,7 @@ def test_a_reload_with_1000_changes_answers_from_the_old_set_until_the_new_one_i
         after = (REFUSED, REFUSED, REFUSED, NOERROR, NOERROR, NOERROR, NOERROR)
         wait_until(lambda: asker.rounds[-1] == after, 20, "the new set")
         asker.stopping.set()
-        asker.join()
+        join(asker)
     assert asker.lost == 0
     before = (NOERROR, NOERROR, NOERROR, NOERROR, REFUSED, REFUSED, REFUSED)
     assert asker.rounds[0] == before

@@ -9,6 +9,7 @@ from support.machines.ports import free_port
 from support.machines.programs import require_program
 from support.servers.serving import rrdns, serving
 from support.stages.executors import require_executor
+from support.waiting import DEADLINE_SECONDS
 
 CONFIGURATION = """\
 server: {{listen: ["127.0.0.1:{port}"], http: null, control: control.sock, state_directory: .}}
@@ -46,10 +47,14 @@ def _check_zone(directory: Path, port: int, zone: str) -> None:
     """Transfer the zone as a secondary would, and check it with BIND's dnssec-verify."""
     dig, verify = require_program("dig"), require_program("dnssec-verify")
     command = [dig, "@127.0.0.1", "-p", str(port), zone, "AXFR", "+onesoa"]
-    done = subprocess.run(command, capture_output=True, text=True, check=True)
+    done = subprocess.run(
+        command, capture_output=True, text=True, check=True, timeout=DEADLINE_SECONDS
+    )
     (directory / "zone").write_text(done.stdout)
     # One key signs everything, so -z tells dnssec-verify to ignore the KSK flag.
-    subprocess.run([verify, "-z", "-o", zone, str(directory / "zone")], check=True)
+    subprocess.run(
+        [verify, "-z", "-o", zone, str(directory / "zone")], check=True, timeout=DEADLINE_SECONDS
+    )
 
 
 def _anchor(directory: Path, stem: str, zone: str) -> str:

@@ -24,7 +24,7 @@ from support.servers.nsd import nsd
 from support.servers.serving import rrdns, serving
 from support.servers.signed_root import sign
 from support.smtp.tls import context, issued, secured
-from support.waiting import wait_until
+from support.waiting import join, wait_until
 from support.wire.accepting import accepting, stop_listening
 from support.wire.asking import Dig
 
@@ -97,12 +97,12 @@ class Node:
                 await handler(reader, writer)
 
         server = runner.run(asyncio.start_server(accepting(serve), sock=listening))
-        thread = threading.Thread(target=lambda: runner.run(ended.wait()))
+        thread = threading.Thread(target=lambda: runner.run(ended.wait()), daemon=True)
         thread.start()
 
         def end() -> None:
             runner.get_loop().call_soon_threadsafe(ended.set)
-            thread.join()
+            join(thread)
             runner.run(stop_listening(server))
             runner.close()  # Also cancels the sessions that are still open.
 

@@ -11,7 +11,7 @@ from support.machines.ports import free_port
 from support.machines.processes import background
 from support.machines.programs import require_program
 from support.servers.serving import rrdns, serving
-from support.waiting import wait_until
+from support.waiting import DEADLINE_SECONDS, wait_until
 from support.wire.asking import Dig
 
 pytestmark = pytest.mark.slow
@@ -96,7 +96,11 @@ zone:
     dnssec-policy: moved
 """)
     for step in steps:
-        subprocess.run([require_program("keymgr"), "-c", path, *shlex.split(step)[1:]], check=True)
+        subprocess.run(
+            [require_program("keymgr"), "-c", path, *shlex.split(step)[1:]],
+            check=True,
+            timeout=DEADLINE_SECONDS,
+        )
     command = [require_program("knotd"), "-c", str(path)]
     with background(command, directory / "knot.log") as program:
         program.wait_for_output("server started")
@@ -116,9 +120,11 @@ socket-dir={directory}
     text = f'zone "{ZONE}" {{ type master; file "{directory}/zone"; }};\n'
     (directory / "pdns.zones").write_text(text)
     util = [require_program("pdnsutil"), f"--config-dir={directory}"]
-    subprocess.run([*util, "create-bind-db", directory / "dnssec.db"], check=True)
+    subprocess.run(
+        [*util, "create-bind-db", directory / "dnssec.db"], check=True, timeout=DEADLINE_SECONDS
+    )
     for step in steps:
-        subprocess.run([*util, *shlex.split(step)[1:]], check=True)
+        subprocess.run([*util, *shlex.split(step)[1:]], check=True, timeout=DEADLINE_SECONDS)
     command = [require_program("pdns_server"), f"--config-dir={directory}"]
     with background(command, directory / "pdns.log") as program:
         program.wait_for_output("ready to distribute questions")
@@ -140,7 +146,12 @@ def _from_knot(directory: Path, path: Path) -> None:
 
 def _from_powerdns(directory: Path, path: Path) -> None:
     util = [require_program("pdnsutil"), f"--config-dir={directory}"]
-    done = subprocess.run([*util, "export-zone-key", ZONE, "1"], capture_output=True, check=True)
+    done = subprocess.run(
+        [*util, "export-zone-key", ZONE, "1"],
+        capture_output=True,
+        check=True,
+        timeout=DEADLINE_SECONDS,
+    )
     (directory / "exported").write_bytes(done.stdout)
     file = str(directory / "exported")
     assert rrdns("-c", str(path), "dnssec", "import", ZONE, file).returncode == 0

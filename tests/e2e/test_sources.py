@@ -12,7 +12,7 @@ from typing import Any
 import pytest
 from support.servers.control import Control
 from support.servers.serving import rrdns, serving
-from support.waiting import wait_until
+from support.waiting import join, wait_until
 from support.wire.asking import Dig
 
 SECONDS = 60
@@ -87,11 +87,11 @@ def panel(path: Path) -> Iterator[Panel]:
   - command: {{run: [cat, {sources.table}], refresh: 1s}}
   - sql: {{url: "sqlite:///panel.db", query: select name from domains, refresh: 1s}}
 """)
-    thread = threading.Thread(target=sources.server.serve_forever)
+    thread = threading.Thread(target=sources.server.serve_forever, daemon=True)
     thread.start()
     yield sources
     sources.server.shutdown()
-    thread.join()
+    join(thread)
     sources.server.server_close()
 
 

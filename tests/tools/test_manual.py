@@ -10,6 +10,7 @@ from pathlib import Path
 
 import pytest
 from click.testing import CliRunner
+from support.waiting import DEADLINE_SECONDS
 
 from rrdns.cli import SUBCOMMANDS, cli
 from rrdns.config import schema
@@ -33,6 +34,7 @@ def shown(require_program: Callable[[str], str], request: pytest.FixtureRequest)
         capture_output=True,
         text=True,
         check=True,
+        timeout=DEADLINE_SECONDS,
     )
     return done.stdout
 

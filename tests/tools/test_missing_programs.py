@@ -8,6 +8,7 @@ from xml.etree import ElementTree
 
 import pytest
 from support.machines.programs import require_program
+from support.waiting import DEADLINE_SECONDS
 
 from tools import run_tests
 
@@ -81,7 +82,13 @@ def outcomes(directory: Path, ci: str) -> dict[str, set[str]]:
     # Formatting the tracebacks and loading unused plugins would take most of the time.
     command += ["--tb=native", "--assert=plain", "-p", "anyio"]
     environment["PYTEST_DISABLE_PLUGIN_AUTOLOAD"] = "1"
-    subprocess.run([*command, "--junitxml=junit.xml"], cwd=directory, env=environment, check=False)
+    subprocess.run(
+        [*command, "--junitxml=junit.xml"],
+        cwd=directory,
+        env=environment,
+        check=False,
+        timeout=DEADLINE_SECONDS,
+    )
     by_test: dict[str, set[str]] = {}
     for case in ElementTree.parse(directory / "junit.xml").iter("testcase"):
         by_test.setdefault(case.attrib["name"], set()).update(child.tag for child in case)

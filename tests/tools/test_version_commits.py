@@ -6,6 +6,7 @@ from pathlib import Path
 
 import pytest
 from support.machines.programs import require_program
+from support.waiting import DEADLINE_SECONDS
 
 from rrdns import __version__
 from rrdns.process.version import version
@@ -14,7 +15,9 @@ from rrdns.process.version import version
 def git(root: Path, *words: str) -> str:
     person = ("-c", "user.name=Ann", "-c", "user.email=ann@example.com")
     command = [require_program("git"), *person, "-C", str(root), *words]
-    return subprocess.run(command, capture_output=True, text=True, check=True).stdout.strip()
+    return subprocess.run(
+        command, capture_output=True, text=True, check=True, timeout=DEADLINE_SECONDS
+    ).stdout.strip()
 
 
 def commit(root: Path, release: str, text: str = "") -> str:

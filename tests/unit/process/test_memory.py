@@ -8,6 +8,7 @@ import sys
 from pathlib import Path
 
 import pytest
+from support.waiting import DEADLINE_SECONDS
 
 from rrdns.process.memory import (
     give_back_free_pages,
@@ -39,7 +40,11 @@ print(mallinfo().hblkhd >> 20)
 
 def _mapped_megabytes(word: str) -> int:
     done = subprocess.run(
-        [sys.executable, "-c", PROGRAM, word], capture_output=True, text=True, check=True
+        [sys.executable, "-c", PROGRAM, word],
+        capture_output=True,
+        text=True,
+        check=True,
+        timeout=DEADLINE_SECONDS,
     )
     return int(done.stdout)
 
