@@ -10,7 +10,7 @@ import pytest
 from support.machines.programs import require_compiler
 from support.servers.victim import DEADLINE_SECONDS, Victim, udp, victim
 from support.stages.executors import require_native
-from support.waiting import DEADLINE_SECONDS, wait_until
+from support.waiting import wait_until
 from support.wire.queries import make_query
 
 from rrdns.model.rrtypes import ANY

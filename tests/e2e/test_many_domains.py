@@ -37,7 +37,7 @@ class _Asker(Thread):
     """Queries the same names repeatedly, one at a time, and records when the answers change."""
 
     def __init__(self, port: int, names: Sequence[str]) -> None:
-        super().__init__()
+        super().__init__(daemon=True)
         self.stopping = Event()
         self.rounds: list[tuple[int, ...]] = []
         self.lost = 0
