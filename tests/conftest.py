@@ -85,7 +85,8 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     )
     parser.addoption(
         "--list-program-users",
-        type=Path,
+        # Some tests change the working directory.
+        type=lambda text: Path(text).absolute(),
         metavar="FILE",
         help="append to FILE the tests that need an optional program",
     )

@@ -11,7 +11,7 @@ from support.machines.netns import Namespace, namespace
 from support.machines.processes import Background
 from support.machines.programs import missing, require_program
 from support.servers.control import Control
-from support.servers.failover import assert_default_check_timing
+from support.servers.failover import assert_no_slower_than_defaults
 from support.servers.serving import rrdns
 from support.waiting import wait_until
 from support.wire.asking import Dig
@@ -72,7 +72,7 @@ def test_stopping_a_demo_node_changes_the_answers(demo: Demo) -> None:
     demo.inside.run("kill", "-USR2", node)
     wait_until(lambda: dig.addresses("mx1.example.com") == PRIMARIES, 60, "the node comes back")
     path = Path(re.search(r"-c (\S+)", demo.program.output)[1])
-    assert_default_check_timing(Control(path.with_name("control.sock")))
+    assert_no_slower_than_defaults(Control(path.with_name("control.sock")))
 
 
 @pytest.mark.parametrize(("option", "reason"), [("-ALRM", "refuses_mail"), ("-URG", "unfiltered")])

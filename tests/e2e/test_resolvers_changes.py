@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterator
 
 import pytest
 from support.servers.control import Control
-from support.servers.failover import assert_default_check_timing
+from support.servers.failover import assert_no_slower_than_defaults
 from support.servers.resolvers import BIND, UNBOUND, Resolver, resolver
 from support.servers.small_internet import NODES, SmallInternet, behind, small_internet
 from support.waiting import wait_until
@@ -61,7 +61,7 @@ def test_a_dead_node_leaves_resolver_answers_and_returns(
             assert _answers(running.addresses) == expected
 
     assert {ttl for _, ttl, _, _ in ours("brief.example.com", "A").answers} == {1}
-    assert_default_check_timing(Control(internet.directory / "control.sock"))
+    assert_no_slower_than_defaults(Control(internet.directory / "control.sock"))
     assert _answers(ours.addresses) == _expected(without="")
     becomes(without="")
     internet.nodes["server2"].kill()

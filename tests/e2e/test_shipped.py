@@ -10,7 +10,7 @@ import pytest
 from support.machines.netns import Namespace, namespace
 from support.machines.processes import Background
 from support.servers.control import Control
-from support.servers.failover import assert_default_check_timing
+from support.servers.failover import assert_no_slower_than_defaults
 from support.servers.serving import nodes_at, serving, start_node
 from support.waiting import wait_until
 from support.wire.asking import Dig
@@ -101,7 +101,7 @@ def test_the_shipped_cluster_answers_and_follows_its_nodes(tmp_path: Path) -> No
         )
         nodes[first] = start_node(places[first], tmp_path / "again.log", inside.command())
         wait_until(lambda: _answers(inside) == everyone, 60, "the node comes back")
-        assert_default_check_timing(_control(server))
+        assert_no_slower_than_defaults(_control(server))
 
 
 def test_adding_the_third_server_is_one_line(tmp_path: Path) -> None:
@@ -130,7 +130,7 @@ def test_adding_the_third_server_is_one_line(tmp_path: Path) -> None:
             60,
             "the third server is in every answer",
         )
-        assert_default_check_timing(_control(server))
+        assert_no_slower_than_defaults(_control(server))
 
 
 @pytest.mark.parametrize(

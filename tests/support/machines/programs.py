@@ -27,6 +27,7 @@ PACKAGES = {
     "delv": "bind9-dnsutils",
     "dig": "bind9-dnsutils",
     "dnsperf": "dnsperf",
+    "dnssec-dsfromkey": "bind9-utils",
     "dnssec-keygen": "bind9-utils",
     "dnssec-signzone": "bind9-utils",
     "dnssec-verify": "bind9-utils",

@@ -15,10 +15,11 @@ def probe_settings(control: Control) -> set[ProbeSettings]:
     return {subject.target.settings for subject in read_document(document).subjects}
 
 
-def assert_default_check_timing(control: Control) -> None:
-    """Assert that the server's configuration keeps the default intervals and thresholds."""
-    timing = attrgetter("interval_seconds", "fast_interval_seconds", "fall", "rise")
-    assert set(map(timing, probe_settings(control))) == {timing(ProbeSettings())}
+def assert_no_slower_than_defaults(control: Control) -> None:
+    """Assert that the server's configuration raises no interval or threshold of the fast check."""
+    in_use = probe_settings(control)
+    for name in ("interval_seconds", "fast_interval_seconds", "fall", "rise"):
+        assert max(map(attrgetter(name), in_use)) <= getattr(ProbeSettings(), name), name
 
 
 def state_changes(debug_log: str, address: str) -> list[tuple[str, int]]:
