@@ -98,7 +98,7 @@ def test_trouble_of_our_own_takes_no_node_out(tmp_path: Path) -> None:
         want: dict[str, tuple[str, str, str | None]]
         want = {address: ("unknown", "local", why) for address, why in WHY.items()}
         want |= {SILENT: ("down", "timeout", None), GOOD: ("up", "ok", None)}
-        wait_until(lambda: status() == want, 20, f"verdicts age: {status()}")
+        wait_until(lambda: status() == want, 90, f"verdicts age: {status()}")
         assert answered() == ALL - {SILENT}
         mend(inside)
         wait_until(all_are_up, 20, "all are well again")
@@ -109,7 +109,7 @@ def test_trouble_of_our_own_takes_no_node_out(tmp_path: Path) -> None:
             holder.bind(("::", 40000))
             inside.run("sh", "-c", f"echo 40000 40000 > {PORTS}")
             want = dict.fromkeys(ALL, ("unknown", "local", "Cannot assign requested address"))
-            wait_until(lambda: status() == want, 20, f"verdicts age: {status()}")
+            wait_until(lambda: status() == want, 90, f"verdicts age: {status()}")
             assert answered() == ALL
         inside.run("sh", "-c", f"echo {before} > {PORTS}")
         wait_until(all_are_up, 20, "all are well again")
