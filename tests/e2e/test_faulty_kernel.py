@@ -82,7 +82,7 @@ def shim(tmp_path_factory: pytest.TempPathFactory) -> Path:
     library = directory / "shim.so"
     source = str(directory / "shim.c")
     command = [require_compiler(), "-shared", "-fPIC", "-o", str(library), source, "-ldl"]
-    subprocess.run(command, check=True)
+    subprocess.run(command, check=True, timeout=DEADLINE_SECONDS)
     return library
 
 

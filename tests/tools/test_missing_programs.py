@@ -8,6 +8,7 @@ from xml.etree import ElementTree
 
 import pytest
 from support.machines.programs import require_program
+from support.waiting import DEADLINE_SECONDS
 
 from tools import run_tests
 
@@ -81,7 +82,13 @@ def outcomes(directory: Path, ci: str) -> dict[str, set[str]]:
     # Formatting the tracebacks and loading unused plugins would take most of the time.
     command += ["--tb=native", "--assert=plain", "-p", "anyio"]
     environment["PYTEST_DISABLE_PLUGIN_AUTOLOAD"] = "1"
-    subprocess.run([*command, "--junitxml=junit.xml"], cwd=directory, env=environment, check=False)
+    subprocess.run(
+        [*command, "--junitxml=junit.xml"],
+        cwd=directory,
+        env=environment,
+        check=False,
+        timeout=DEADLINE_SECONDS,
+    )
     by_test: dict[str, set[str]] = {}
     for case in ElementTree.parse(directory / "junit.xml").iter("testcase"):
         by_test.setdefault(case.attrib["name"], set()).update(child.tag for child in case)
@@ -141,6 +148,27 @@ def test_each_run_has_its_own_status_and_its_output_in_order(
     assert results == [run_tests.Result(0, skipped=1), run_tests.Result(1, skipped=0)]
     output = capfd.readouterr().out
     assert output.index("1 skipped") < output.index("test_second.py") < output.index("1 failed")
+
+
+def test_the_tests_that_need_programs_are_listed_and_skip_when_those_are_hidden(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    require_program("bash")
+    (tmp_path / "test_some.py").write_text(
+        "import subprocess\n"
+        "def test_asks(require_program): require_program('bash')\n"
+        "def test_starts(): subprocess.run(['bash', '-c', ''])\n"
+        "def test_plain(): subprocess.run(['sh', '-c', ''])\n"
+    )
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv("CI", "true")
+    monkeypatch.setenv("PYTHONPATH", f"{ROOT}:{ROOT}/tests")
+    monkeypatch.setenv("PYTEST_DISABLE_PLUGIN_AUTOLOAD", "1")
+    plugins = ["-p", "conftest", "--tb=native", "--assert=plain"]
+    assert run_tests.run_pytest([*plugins, "--list-program-users=users"]) == [(0, 0)]
+    users = Path("users").read_text().splitlines()
+    assert users == ["test_some.py::test_asks", "test_some.py::test_starts"]
+    assert run_tests.run_hidden("1", plugins) == run_tests.Result(status=0, skipped=2)
 
 
 def test_ci_uses_the_same_install_command() -> None:
