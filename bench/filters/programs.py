@@ -6,6 +6,7 @@ Each function writes one program's files and returns a command that runs it in t
 import os
 import shutil
 import subprocess
+import sys
 from collections.abc import Mapping, Sequence
 from functools import cache
 from pathlib import Path
@@ -22,6 +23,9 @@ NAME_SERVERS = "198.51.100.0/24"
 SPAM_PHRASE = "unclaimed lottery winnings"
 VIRUS_PATTERN = b"harmless stand-in for a virus, known only to this benchmark"
 _EICAR_PATTERN = b"STANDARD-ANTIVIRUS-TEST-FILE"
+CLAMAV_SIGNATURES = (
+    f"Bench.Eicar:0:*:{_EICAR_PATTERN.hex()}\nBench.Virus:0:*:{VIRUS_PATTERN.hex()}\n"
+)
 _CHECK_CLAMD = Path("/usr/lib/nagios/plugins/check_clamd")
 _NOBODY = 65534
 _QUEUES = "incoming active deferred defer bounce trace flush hold corrupt private public"
@@ -84,7 +88,8 @@ def postfix(directory: Path, listeners: str, settings: Mapping[str, str]) -> lis
         shutil.chown(directory / "spool" / queue, "postfix")
     shutil.chown(directory / "data", "postfix")
     shutil.chown(directory / "mail", _NOBODY)
-    lines = _for_all_name_servers("/etc/postfix/main.cf").splitlines()[1:]
+    write_backdated(directory / "etc/rrdns.cidr", f"{NAME_SERVERS} permit\n")
+    lines = from_manual("/etc/postfix/main.cf").splitlines()[1:]
     manual = dict(line.split(" = ", 1) for line in lines)
     main = {
         "compatibility_level": "3.6",
@@ -99,6 +104,8 @@ def postfix(directory: Path, listeners: str, settings: Mapping[str, str]) -> lis
         "alias_maps": "",
         "smtpd_peername_lookup": "no",
         "smtp_dns_support_level": "disabled",
+        # The default depends on the version of Postfix.
+        "milter_default_action": "tempfail",
         "message_size_limit": "100000",
         "default_transport": "virtual",
         "relay_transport": "virtual",
@@ -108,7 +115,11 @@ def postfix(directory: Path, listeners: str, settings: Mapping[str, str]) -> lis
         "virtual_uid_maps": f"static:{_NOBODY}",
         "virtual_gid_maps": f"static:{_NOBODY}",
         **manual,
-        "relay_domains": f"{CUSTOMER_DOMAIN} {manual['relay_domains']}",
+        # What the manual's commands make of the defaults.
+        "transport_maps": "$rrdns_discard",
+        "smtpd_client_event_limit_exceptions": "cidr:$config_directory/rrdns.cidr $mynetworks",
+        "postscreen_access_list": "cidr:$config_directory/rrdns.cidr permit_mynetworks",
+        "relay_domains": f"{CUSTOMER_DOMAIN} check.example.com",
         **settings,
     }
     main_cf = "".join(f"{key} = {value}\n" for key, value in main.items())
@@ -157,7 +168,7 @@ def rspamd(directory: Path, port: int, files: Mapping[str, str]) -> list[str]:
         f'map = "{directory}/phrases"; score = 20; }}\n',
         "settings.conf": _for_all_name_servers("/etc/rspamd/local.d/settings.conf"),
         "classifier-bayes.conf": from_manual("/etc/rspamd/local.d/classifier-bayes.conf"),
-        "logging.inc": from_manual("/etc/rspamd/local.d/logging.inc") + 'type = "console";\n',
+        "logging.inc": 'level = "notice";\ntype = "console";\n',
         **files,
     }
     for name, text in texts.items():
@@ -166,13 +177,18 @@ def rspamd(directory: Path, port: int, files: Mapping[str, str]) -> list[str]:
     return [program, "--no-fork", "--user=_rspamd", "--group=_rspamd", *paths]
 
 
+def shutdown_milter(directory: Path, port: int, milter_port: int) -> list[str]:
+    """Set up the milter that makes Postfix greet with 421 while another milter is dead."""
+    directory.mkdir()
+    program = Path(__file__).with_name("shutdown_milter.py")
+    return [sys.executable, "-I", str(program), str(port), str(milter_port)]
+
+
 def clamd(directory: Path, port: int) -> list[str]:
     """Configure ClamAV with two signatures: EICAR and the benchmark's virus."""
     program = find("clamd")
     directory.mkdir()
-    (directory / "bench.ndb").write_text(
-        f"Bench.Eicar:0:*:{_EICAR_PATTERN.hex()}\nBench.Virus:0:*:{VIRUS_PATTERN.hex()}\n"
-    )
+    (directory / "bench.ndb").write_text(CLAMAV_SIGNATURES)
     (directory / "clamd.conf").write_text(f"""\
 Foreground yes
 TCPAddr 127.0.0.1

@@ -28,7 +28,14 @@ class Plan:
 
 # Needs only Postfix and rspamd.
 QUICK = Plan(
-    setups=("postfix-dead", "table-partial", "rspamd-dead", "rspamd-dead-open", "rspamd"),
+    setups=(
+        "postfix-dead",
+        "table-partial",
+        "rspamd-dead",
+        "rspamd-dead-421",
+        "rspamd-dead-open",
+        "rspamd",
+    ),
     warm_up_seconds=5.0,
     settle_seconds=3.0,
     mail_seconds=10.0,

@@ -113,6 +113,12 @@ def _rspamd(
     return build
 
 
+def _rspamd_dead_shutdown(site: Site) -> Built:
+    milter = site.rspamd("dead")
+    milters = f"inet:{site.shutdown_milter(milter).endpoint} inet:{milter.endpoint}"
+    return site.node(smtpd_milters=milters), milter.kill
+
+
 def _spam_rule(pattern: str) -> Callable[[Daemon], object]:
     def replace_rule(milter: Daemon) -> None:
         # Atomically, so that rspamd never reads a half-written map.
@@ -248,6 +254,10 @@ _BROKEN: Mapping[str, tuple[str, Build]] = {
         _postfix(lambda node: node.reload(smtpd_milters="")),
     ),
     "rspamd-dead": ("rspamd is dead", _rspamd("dead", Daemon.kill)),
+    "rspamd-dead-421": (
+        "rspamd is dead, and Postfix greets with 421, as on Debian 13",
+        _rspamd_dead_shutdown,
+    ),
     "rspamd-dead-open": (
         "rspamd is dead, and Postfix fails open",
         _rspamd("dead", Daemon.kill, **_FAILS_OPEN),

@@ -151,6 +151,13 @@ class Site:
             self._daemons[key] = Daemon(command, directory, port)
         return self._daemons[key]
 
+    def shutdown_milter(self, milter: Daemon) -> Daemon:
+        """Return a milter that makes Postfix greet with 421 while `milter` is dead."""
+        directory, port = self.directory / f"shutdown-{milter.directory.name}", self.free_port()
+        daemon = Daemon(programs.shutdown_milter(directory, port, milter.port), directory, port)
+        self._daemons[directory.name] = daemon
+        return daemon
+
     def clamd(self, name: str = "healthy") -> Daemon:
         """Return a ClamAV daemon."""
         key = f"clamd-{name}"

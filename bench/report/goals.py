@@ -97,9 +97,9 @@ def _failover(rival: str) -> Goal:
 # Each goal is a ratio or a count from one run, or an amount of memory. A limit in seconds would
 # hold only for one processor.
 GOALS: Sequence[Goal] = (
-    _removed("rrdns", 11),
-    _removed("rrdns + samples", 27),
-    _removed("rrdns + samples + agent", 31),
+    _removed("rrdns", 12),
+    _removed("rrdns + samples", 28),
+    _removed("rrdns + samples + agent", 32),
     Goal("working nodes that any rrdns removed", "filters.wrongly", 1, digits=0),
     Goal("setups that could not be counted", "filters.excluded", 0, digits=0),
     *map(_failover, ("gdnsd", "gdnsd, 2 s", "PowerDNS", "PowerDNS, 1 s")),

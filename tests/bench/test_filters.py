@@ -100,6 +100,7 @@ def test_a_short_run_with_real_nodes():
         "postfix-dead": ("connection refused", None),
         "table-partial": ("rejected (550)", None),
         "rspamd-dead": ("deferred (451)", None),
+        "rspamd-dead-421": ("deferred (421)", None),
         "rspamd-dead-open": ("spam is delivered", None),
         "rspamd": ("delivered and filtered", None),
     }
@@ -111,6 +112,7 @@ def test_a_short_run_with_real_nodes():
         "postfix-dead": [server.name for server in SERVERS],
         "table-partial": [],
         "rspamd-dead": ["rrdns", "rrdns + samples", "rrdns + samples + agent"],
+        "rspamd-dead-421": ["rrdns", "rrdns + samples", "rrdns + samples + agent"],
         "rspamd-dead-open": ["rrdns + samples", "rrdns + samples + agent"],
         "rspamd": [],
     }

@@ -21,7 +21,7 @@ from support.machines.netns import Namespace, namespace
 from support.machines.processes import background
 from support.machines.programs import require_program
 from support.servers.serving import configuration, rrdns, serving
-from support.smtp.filter_nodes import Daemon, postfix, rspamd
+from support.smtp.filter_nodes import Daemon, postfix, rspamd, shutdown_milter
 from support.waiting import wait_until
 from support.wire.asking import Dig
 
@@ -37,6 +37,7 @@ NODES = {
     "fails-open": "192.0.2.13",
     "small-disk": "192.0.2.14",
     "after-queue": "192.0.2.15",
+    "shuts-down": "192.0.2.16",
 }
 CONTENT_FILTER = "192.0.2.25"
 DEADLINE_SECONDS = 60
@@ -99,9 +100,12 @@ def cluster() -> Iterator[Cluster]:
 
         steady = rspamd(inside, root / "steady-rspamd", 11332)
         fragile = rspamd(inside, root / "fragile-rspamd", 11342)
+        shutdown = shutdown_milter(inside, root / "shutdown-milter", 11343, 11342)
         settings = {
             "healthy": {"smtpd_milters": f"inet:{steady.endpoint}"},
             "fails-closed": {"smtpd_milters": f"inet:{fragile.endpoint}"},
+            # Like `milter_default_action = shutdown`, the default on Debian 13.
+            "shuts-down": {"smtpd_milters": f"inet:{shutdown.endpoint} inet:{fragile.endpoint}"},
             "fails-open": {
                 "smtpd_milters": f"inet:{fragile.endpoint}",
                 "milter_default_action": "accept",
@@ -115,7 +119,7 @@ def cluster() -> Iterator[Cluster]:
         }
         # It rejects the sample after the node has queued it, so the node sends a bounce.
         content_filter = postfix(inside, root / "filter", CONTENT_FILTER, **settings["healthy"])
-        for daemon in (steady, fragile, content_filter, *nodes.values()):
+        for daemon in (steady, fragile, shutdown, content_filter, *nodes.values()):
             stack.callback(daemon.kill)
             daemon.start()
 
@@ -148,9 +152,10 @@ def failure(entry: dict) -> tuple:
 def test_a_dead_filter_removes_nodes_that_defer_and_nodes_that_fail_open(cluster: Cluster) -> None:
     cluster.fragile_rspamd.kill()
     try:
-        cluster.wait_for_answer(without=("fails-closed", "fails-open"))
+        cluster.wait_for_answer(without=("fails-closed", "shuts-down", "fails-open"))
         status = cluster.status()
         assert failure(status["fails-closed"]) == (["transaction"], "refuses_mail", 451)
+        assert status["shuts-down"]["last"]["code"] == 421
         assert failure(status["fails-open"]) == (["transaction"], "unfiltered", 250)
         wait_until(
             lambda: "postfix/discard" in cluster.nodes["fails-open"].log,

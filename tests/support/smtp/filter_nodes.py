@@ -48,6 +48,12 @@ def rspamd(inside: Namespace, directory: Path, port: int) -> Daemon:
     return Daemon(inside, programs.rspamd(directory, port, {}), directory, f"127.0.0.1:{port}")
 
 
+def shutdown_milter(inside: Namespace, directory: Path, port: int, milter_port: int) -> Daemon:
+    """Set up the milter that makes Postfix greet with 421 while another milter is dead."""
+    command = programs.shutdown_milter(directory, port, milter_port)
+    return Daemon(inside, command, directory, f"127.0.0.1:{port}")
+
+
 def postfix(inside: Namespace, directory: Path, address: str, **settings: str) -> Daemon:
     """Configure Postfix on port 25 of an address; `settings` are added to main.cf."""
     require_program("postfix")

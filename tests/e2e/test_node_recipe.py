@@ -1,0 +1,276 @@
+"""Every snippet of docs/filter-nodes.md is safe on nodes that have customers and a spam policy."""
+
+import json
+import re
+from collections.abc import Iterator
+from dataclasses import dataclass
+from pathlib import Path
+
+import pytest
+import yaml
+from support.machines.programs import require_program
+from support.servers.nsd import nsd
+from support.servers.serving import configuration, rrdns
+from support.smtp.gateway import (
+    BLOCKED,
+    DEADLINE_SECONDS,
+    NODES,
+    PARTNER,
+    REJECTED_PHRASE,
+    TAGGED_PHRASE,
+    Gateway,
+    gateway,
+    message,
+)
+from support.waiting import wait_until
+
+from bench.filters.programs import MANUAL, VIRUS_PATTERN
+from tools.fences import fences
+
+pytestmark = pytest.mark.slow
+
+NAME_SERVERS = ("198.51.100.53", "203.0.113.53")
+SENDER = "rrdns@monitor.example.com"
+FILTERS = "rspamd amavis spamd"
+WORLD = f"""\
+$TTL 60
+. SOA ns1.example.com. hostmaster.example.com. 1 60 60 60 60
+. NS ns1.example.com.
+customer.test. MX 10 mx1.example.com.
+stranger.test. MX 10 mail.example.net.
+example.net. MX 10 mail.example.net.
+example.net. TXT "v=spf1 mx -all"
+mail.example.net. A {PARTNER}
+25.113.0.203.in-addr.arpa. PTR mail.example.net.
+53.100.51.198.in-addr.arpa. PTR ns1.example.com.
+53.113.0.203.in-addr.arpa. PTR ns2.example.com.
+$ORIGIN example.com.
+@ MX 10 mx1
+@ TXT "v=spf1 -all"
+_dmarc TXT "v=DMARC1; p=reject"
+mx1 A {NODES["rspamd"]}
+filter2 A {NODES["amavis"]}
+"""
+POLICY = {
+    "rspamd": {"clean": (250, "inbox"), "low": (250, "tagged"), "high": (554, None)}
+    | {"virus": (554, None), "stranger": (454, None)},
+    # By default, amavis accepts a virus and quarantines it.
+    "amavis": {"clean": (250, "inbox"), "low": (250, "tagged"), "high": (554, None)}
+    | {"virus": (250, None), "stranger": (454, None)},
+    "exim": {"clean": (250, "inbox"), "low": (250, "tagged"), "high": (550, None)}
+    | {"virus": (550, None), "stranger": (550, None)},
+    # amavis keeps the rejected spam and the virus. Two nodes share SpamAssassin's database.
+    "kept": {"quarantined": 2, "learned by rspamd": 1, "learned by SpamAssassin": 2},
+}
+
+
+@dataclass(frozen=True)
+class Snippets:
+    """The blocks of the page, by what the operator does with them."""
+
+    zone: str
+    health: str
+    files: dict[str, str]
+    postfix_commands: str
+    real_message: str
+
+
+def snippets() -> Snippets:
+    """Sort the page's blocks; fails if there is one that these tests would not apply."""
+    blocks = [block.text for block in fences(MANUAL)]
+    assert 2 * len(blocks) == MANUAL.read_text().count("```")
+
+    def take(start: str) -> str:
+        (block,) = (block for block in blocks if block.startswith(start))
+        blocks.remove(block)
+        return block
+
+    paths = (
+        "/etc/postfix/main.cf",
+        "/etc/rspamd/local.d/settings.conf",
+        "/etc/rspamd/local.d/classifier-bayes.conf",
+        "/etc/amavis/conf.d/60-rrdns",
+        "/etc/spamassassin/local.cf",
+        "/etc/exim4/conf.d/router/050_rrdns",
+    )
+    found = Snippets(
+        zone=take("ns1 "),
+        health=take("# /etc/rrdns/rrdns.yaml\n"),
+        files={path: take(f"# {path}\n") for path in paths},
+        postfix_commands=take("printf "),
+        real_message=take("swaks "),
+    )
+    assert blocks == [], "the page has a snippet that is not tested"
+    return found
+
+
+def follow_the_recipe(nodes: Gateway, page: Snippets) -> None:
+    nodes.append("/etc/postfix/domains", "check.example.com OK\n")
+    nodes.append("/etc/postfix/recipients", "probe@check.example.com OK\n")
+    nodes.append("/etc/exim4/domains", "check.example.com\n")
+    nodes.shell("cd /etc/postfix; postmap domains recipients")
+    for path, text in page.files.items():
+        nodes.append(path, text)
+    (condition,) = re.findall(r"`(!hosts = [^`]*)`", MANUAL.read_text())
+    acl = nodes.machine.path("/etc/exim4/rcpt.acl")
+    acl.write_text(acl.read_text().replace("defer\n", f"defer\n  {condition}\n"))
+    nodes.shell(page.postfix_commands)
+    nodes.shell(f"systemctl restart {FILTERS} exim4")
+    nodes.wait_until_listening()
+
+
+def treatment(nodes: Gateway) -> dict:
+    """Send each kind of mail through each node, and return what became of it, as in POLICY."""
+    before = nodes.kept()
+    sent = {}
+    for node, address in NODES.items():
+        kinds = {
+            "clean": message("the budget"),
+            "low": message(TAGGED_PHRASE),
+            "high": message(REJECTED_PHRASE),
+            "virus": message("the budget", VIRUS_PATTERN),
+            "stranger": message("the budget", recipient="bob@stranger.test"),
+        }
+        sent[node] = {
+            kind: (nodes.send(PARTNER, (address, 25), mail), mail["Message-ID"])
+            for kind, mail in kinds.items()
+        }
+    arrived = {
+        mail["Message-ID"]: "tagged" if is_tagged(mail) else "inbox" for mail in nodes.delivered()
+    }
+    return {
+        node: {kind: (code, arrived.get(identifier)) for kind, (code, identifier) in kinds.items()}
+        for node, kinds in sent.items()
+    } | {"kept": nodes.kept() - before}
+
+
+def is_tagged(mail) -> bool:
+    return mail["X-Spam"] == "Yes" or mail["X-Spam-Flag"] == "YES"
+
+
+@pytest.fixture(scope="module")
+def directory(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    return tmp_path_factory.mktemp("recipe")
+
+
+@pytest.fixture(scope="module")
+def nodes(directory: Path) -> Iterator[Gateway]:
+    page = snippets()
+    with (
+        gateway(directory, *NAME_SERVERS) as running,
+        nsd(running.inside, directory / "nsd", ["127.0.0.1"], {".": WORLD + page.zone}),
+    ):
+        wait_until(lambda: "127.0.0.1:53" in running.inside.run("ss", "-lnu"), 60, "NSD listens")
+        assert treatment(running) == POLICY
+        follow_the_recipe(running, page)
+        yield running
+
+
+@pytest.fixture(scope="module")
+def probe(nodes: Gateway, directory: Path):
+    def run(node: str, name_server: int = 0) -> tuple[int, dict]:
+        """Return the exit status of `rrdns probe`, and the result of the transaction check."""
+        text = configuration(listen=["127.0.0.1:5300"], nodes=NODES, directory=directory)
+        settings = yaml.safe_load(text) | yaml.safe_load(snippets().health)
+        settings["health"] |= {
+            "helo": f"ns{name_server + 1}.example.com",
+            "source": {"ipv4": NAME_SERVERS[name_server]},
+            "banner_timeout": "60s",
+        }
+        settings["health"]["transaction"]["timeout"] = "60s"
+        path = directory / "rrdns.yaml"
+        path.write_text(yaml.safe_dump(settings))
+        done = rrdns("-c", str(path), "probe", node, "--json", prefix=nodes.inside.command())
+        (address,) = json.loads(done.stdout)["addresses"]
+        (result,) = (each for each in address["checks"] if each["check"] == "transaction")
+        return done.returncode, result
+
+    return run
+
+
+def test_customers_mail_is_treated_as_before(nodes: Gateway) -> None:
+    assert treatment(nodes) == POLICY
+    assert nodes.send(BLOCKED, (NODES["rspamd"], 25), message("the budget")) == 521
+
+
+def test_the_checks_pass_and_leave_nothing_behind(nodes: Gateway, probe) -> None:
+    before = len(nodes.delivered()), nodes.kept()
+    # The three messages of one check already exceed each rate limit.
+    for node in NODES:
+        for name_server in range(len(NAME_SERVERS)):
+            status, result = probe(node, name_server)
+            assert (status, result["warning"]) == (0, None), result
+            assert {"gtube", "eicar"} <= set(result["tested"]), result
+    assert (len(nodes.delivered()), nodes.kept()) == before
+
+
+def test_a_bounce_to_the_sender_is_discarded(nodes: Gateway) -> None:
+    before = len(nodes.delivered())
+    nodes.shell(f"for program in sendmail exim4; do $program -f '<>' {SENDER} </dev/null; done")
+    wait_until(
+        lambda: f"to=<{SENDER}>, relay=none" in nodes.shell("journalctl -t postfix/discard"),
+        DEADLINE_SECONDS,
+        "Postfix discards the bounce",
+    )
+    assert len(nodes.delivered()) == before
+    assert f":blackhole: <{SENDER}>" in nodes.shell("cat /var/log/exim4/mainlog")
+
+
+def test_the_real_message_arrives(nodes: Gateway) -> None:
+    require_program("swaks")
+    before = len(nodes.delivered())
+    # The options in this file make the message come from another machine.
+    nodes.append("/root/.swaksrc", f"--local-interface {PARTNER}\n--helo mail.example.net\n")
+    nodes.shell(f"export HOME=/root\n{snippets().real_message}")
+    assert len(nodes.delivered()) == before + 1
+
+
+def test_the_router_also_works_without_the_split_configuration(nodes: Gateway) -> None:
+    nodes.shell("cp -a /etc/exim4 /srv/unsplit; cd /srv/unsplit; sed -i s/true/false/ *.conf.conf")
+    template = nodes.machine.path("/srv/unsplit/exim4.conf.template")
+    router = snippets().files["/etc/exim4/conf.d/router/050_rrdns"]
+    template.write_text(template.read_text().replace("begin routers\n", f"begin routers\n{router}"))
+    routes = nodes.shell(
+        "update-exim4.conf --confdir /srv/unsplit --output /srv/unsplit.conf\n"
+        f"exim4 -C /srv/unsplit.conf -bt probe@check.example.com {SENDER} amy@customer.test"
+    )
+    assert routes.count("is discarded") == 2
+    assert "router = hubbed_hosts" in routes
+
+
+@pytest.mark.parametrize(
+    ("node", "fault", "code"),
+    [
+        ("rspamd", "cd /etc/postfix; : >domains; postmap domains", 454),
+        ("rspamd", "cd /etc/postfix; : >recipients; postmap recipients", 550),
+        ("rspamd", "rm /etc/postfix/domains.db", 451),
+        ("rspamd", "rm /etc/postfix/transport.db", 451),
+        ("exim", ": >/etc/exim4/domains", 550),
+    ],
+)
+def test_a_lost_table_is_found(nodes: Gateway, probe, node: str, fault: str, code: int) -> None:
+    def reload_until_customers_get(expected: int) -> None:
+        nodes.shell("kill -HUP $(cat /var/spool/postfix/pid/master.pid)")
+        wait_until(
+            lambda: nodes.send(PARTNER, (NODES[node], 25), message("the budget")) == expected,
+            DEADLINE_SECONDS,
+            f"a customer's mail gets {expected}",
+            pause_seconds=0.2,
+        )
+
+    nodes.shell(f"tar --create --file /srv/tables.tar --directory /etc postfix exim4; {fault}")
+    try:
+        reload_until_customers_get(code)
+        status, result = probe(node)
+        assert (status, result["ok"], result["code"]) == (1, False, code)
+    finally:
+        nodes.shell("tar --extract --file /srv/tables.tar --directory /etc")
+        reload_until_customers_get(250)
+
+
+def test_a_dead_filter_is_found(nodes: Gateway, probe) -> None:
+    # The filters are slow to start, so this test comes last and leaves them stopped.
+    nodes.shell(f"systemctl stop {FILTERS}")
+    for node in NODES:
+        status, result = probe(node)
+        assert (status, result["code"] // 100) == (1, 4), (node, result)
