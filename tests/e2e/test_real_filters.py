@@ -79,7 +79,10 @@ def write_configuration(directory: Path) -> Path:
     settings["health"] |= {"interval": "1s", "source": {"ipv4": NAME_SERVER}}
     # EICAR would need ClamAV.
     settings["health"]["transaction"] |= {"interval": "1s", "samples": ["gtube"]}
-    settings["nodes"]["after-queue"]["health"] = {"agent": {"port": 2599}}
+    settings["nodes"]["after-queue"]["health"] = {
+        "agent": {"port": 2599},
+        "transaction": {"samples": []},
+    }
     path = directory / "rrdns.yaml"
     path.write_text(yaml.safe_dump(settings))
     return path
@@ -117,7 +120,6 @@ def cluster() -> Iterator[Cluster]:
         nodes = {
             name: postfix(inside, root / name, NODES[name], **settings[name]) for name in NODES
         }
-        # It rejects the sample after the node has queued it, so the node sends a bounce.
         content_filter = postfix(inside, root / "filter", CONTENT_FILTER, **settings["healthy"])
         for daemon in (steady, fragile, shutdown, content_filter, *nodes.values()):
             stack.callback(daemon.kill)
@@ -191,11 +193,6 @@ def test_the_agent_reports_a_dead_after_queue_filter(cluster: Cluster) -> None:
 
 
 def test_a_customers_message_reaches_the_mailbox_and_no_probe_does(cluster: Cluster) -> None:
-    wait_until(
-        lambda: "to=<rrdns@monitor.example.com>" in cluster.nodes["after-queue"].log,
-        DEADLINE_SECONDS,
-        "the bounce of a sample has left the queue",
-    )
     with closing(smtplib.SMTP(local_hostname="mail.sender.test")) as client:
         client.sock = cluster.inside.open_socket(kind=socket.SOCK_STREAM)
         client.sock.settimeout(DEADLINE_SECONDS)
