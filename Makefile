@@ -116,7 +116,7 @@ check: setup ## check lint, formatting, types and the package structure
 	$(BIN)/mypy
 	@# `make test` includes the structure test, so `make check test` need not run it here.
 	$(if $(filter test test-all,$(MAKECMDGOALS)),,$(BIN)/pytest --quiet tests/tools/test_structure.py)
-	@if command -v shellcheck >/dev/null; then shellcheck .ci/run tools/install_test_programs deploy/install-manual deploy/debian/[apt]*; fi
+	@if command -v shellcheck >/dev/null; then shellcheck .ci/run tools/install_test_programs tools/unpack_exim deploy/install-manual deploy/debian/[apt]*; fi
 
 bench: setup ## benchmark rrdns against other servers; writes bench/results.md and a chart
 	$(BIN)/python -m bench $(BENCH_ARGS)

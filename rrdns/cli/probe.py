@@ -154,7 +154,7 @@ def _show(subject: Subject, probed: CheckRun) -> None:
     click.echo(f"  phases: {', '.join(phases) or 'none was reached'}")
     if probed.has_failed:
         click.echo(f"  failed: {result_sentence(probed.kind, result)}")
-    elif result.ok:
+    elif result.ok and result.tested:
         click.echo(f"  {tested_text(result.tested)}")
     if caution is not None:
         click.echo(f"  warning: {caution}: {caution_text}")

@@ -15,6 +15,7 @@ from support.waiting import DEADLINE_SECONDS
 
 # program -> the Debian package that has it
 PACKAGES = {
+    "amavisd": "amavisd-new",
     "amtool": "prometheus-alertmanager",
     "apt-get": "apt",
     "bash": "bash",
@@ -22,6 +23,7 @@ PACKAGES = {
     "cc": "gcc",
     "certbot": "certbot python3-certbot-dns-rfc2136",
     "chromium": "chromium",
+    "clamd": "clamav-daemon",
     "curl": "curl",
     "debootstrap": "debootstrap",
     "delv": "bind9-dnsutils",
@@ -75,12 +77,15 @@ PACKAGES = {
     "prometheus": "prometheus",
     "prometheus-alertmanager": "prometheus-alertmanager",
     "promtool": "prometheus",
+    "redis-server": "redis-server",
     "rndc": "bind9-utils",
     "rspamd": "rspamd",
     "setpriv": "util-linux",
     "setsid": "util-linux",
+    "spamd": "spamd",
     "sqlite3": "sqlite3",
     "stdbuf": "coreutils",
+    "swaks": "swaks",
     "systemd-analyze": "systemd",
     "unbound": "unbound",
     "unbound-control": "unbound",
