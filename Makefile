@@ -42,7 +42,7 @@ SHARE = $(DESTDIR)$(LOCAL)/share
 NATIVE := $(wildcard $(foreach at,rrdns/*/_* rrdns/*/*/_* rrdns/*/native/* rrdns/*/*/native/*,$(at).pyx $(at).pxd $(at).pxi))
 
 .DEFAULT_GOAL := help
-.PHONY: _libraries _editable help setup run test test-hidden test-slow test-all test-newest test-lowest check bench bench-failover cuts fuzz fuzz-native fmt docs lock dist wheel install deb try-deb
+.PHONY: _libraries _editable help setup run test test-hidden test-slow test-all test-newest test-lowest simulate check bench bench-failover cuts fuzz fuzz-native fmt docs lock dist wheel install deb try-deb
 
 help: ## show this list
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "make %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -109,6 +109,9 @@ $(BIN)/uv pip install --quiet --python build/$(1)/bin/python --all-extras --grou
   --resolution $(2) -r pyproject.toml
 PYTHONPATH=$(CURDIR) build/$(1)/bin/python -m pytest $(or $(ARGS),tests/unit)
 endef
+
+simulate: setup ## replay a sequence of the health simulation: ARGS="samples dead-filter:1"
+	@PYTHONPATH=tests $(BIN)/python -m simulation $(ARGS)
 
 check: setup ## check lint, formatting, types and the package structure
 	$(BIN)/ruff check .

@@ -174,8 +174,9 @@ def _disproves(result: ProbeResult, failure: ProbeResult) -> bool:
     """Return whether an inconclusive `result` shows that an earlier `failure` is over.
 
     A harmless failure lasts only while transactions show it. A rejection lasts until one reaches
-    the same SMTP step again, and a dead filter until the check passes. A rate limit shows only that
-    the node accepts connections again, and a stall that other nodes share shows nothing.
+    the same SMTP step again, or never will, because the node refuses the null sender. A dead filter
+    lasts until the check passes. A rate limit shows only that the node accepts connections again,
+    and a stall that other nodes share shows nothing.
     """
     if result.reason is Reason.RATE_LIMITED:
         return failure.phase == "connect"
@@ -183,7 +184,8 @@ def _disproves(result: ProbeResult, failure: ProbeResult) -> bool:
     is_slow = result.warning is not None and result.warning.caution is Caution.SLOW
     if result.phase not in phases or is_slow or _is_unfiltered(failure):
         return False
-    return not (failure.is_rejection and failure.phase in phases[phases.index(result.phase) + 1 :])
+    is_short = failure.phase in phases[phases.index(result.phase) + 1 :]
+    return not (failure.is_rejection and is_short and (result.code or 0) < 500)
 
 
 def pace_seconds(check: CheckState, rules: Rules, *, must_pass: bool) -> float:

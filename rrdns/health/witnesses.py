@@ -13,7 +13,16 @@ from typing import Final
 
 from rrdns.health.check_state import CheckState
 from rrdns.health.state import TargetState
-from rrdns.model.targets import CONTROL, Caution, CheckKind, ProbeResult, Sample, Target, Verdict
+from rrdns.model.targets import (
+    CONTROL,
+    Caution,
+    CheckKind,
+    ProbeResult,
+    Reason,
+    Sample,
+    Target,
+    Verdict,
+)
 
 # One target of each other node and address family, with its state.
 OtherNodes = Mapping[Target, TargetState]
@@ -87,6 +96,9 @@ def without_witness(result: ProbeResult, check: CheckState, *, is_shared: bool) 
     if failure.missed:
         # With `unfiltered: alert`, the earlier finding is a warning and no failure.
         stands = any(each and each.missed for each in (check.failure, check.last))
+    elif check.failure is not None and check.failure.missed and result.by_memory:
+        # A node that has begun to reject everything does not show that its filter is back.
+        return replace(result, reason=Reason.INCONCLUSIVE, phase="message")
     else:
         earlier = check.failure
         stands = earlier is not None and earlier.phase == failure.phase and not earlier.missed

@@ -5,7 +5,7 @@ from enum import Enum, auto
 from types import MappingProxyType
 from typing import NamedTuple
 
-from rrdns.model.assessment import UNASSESSED, Assessment, Assessments, Failure, Harm
+from rrdns.model.assessment import UNASSESSED, Assessment, Assessments, Failure
 from rrdns.model.hosts import OWN_ADDRESS, Host, Member, Policy
 from rrdns.model.names import to_text
 from rrdns.model.targets import Dane, Override, Verdict
@@ -104,19 +104,19 @@ def following_their_nodes(
 ) -> Sequence[Candidate]:
     """Return the candidates; one that cannot be checked takes after its node's other addresses.
 
-    A name server without IPv6 sees a dead filter over IPv4, and sees a new node work there.
+    A name server without IPv6 sees a dead filter over IPv4, and sees a new node work there. If no
+    node works, the checks may be wrong, and the address is not removed.
     """
     if not any(each.cannot_be_checked for each in candidates):
         return candidates
     working = {each.node for each in everyone if each.is_working}
-    failed = (each for each in everyone if each.standing is Eligibility.FAILED)
-    harmful = {each.node: each for each in failed if each.assessment.harm is Harm.CERTAIN}
+    failed = {each.node: each for each in everyone if each.standing is Eligibility.FAILED}
 
     def followed(one: Candidate) -> Candidate:
         if one.cannot_be_checked and one.standing is not Eligibility.DRAINED:
             if one.node in working:
                 return one._replace(standing=Eligibility.UNVERIFIED)
-            if other := harmful.get(one.node):
+            if working and (other := failed.get(one.node)):
                 return one._replace(standing=Eligibility.FAILED, assessment=other.assessment)
         return one
 

@@ -18,16 +18,19 @@ from simulation.setups import SETUPS
 def describe(moment):
     for server, states in moment.states.items():
         headline = moment.headline(server)
-        yield f"  {server} returns {sorted(moment.returned(server))}; {headline.level.name}: {headline.flow}"
+        returned = sorted(moment.returned(server))
+        yield f"  {server} returns {returned}; {headline.level.name}: {headline.flow}"
         for node in moment.world.nodes:
             for target in moment.targets(server)[node.number]:
                 state, met = states[target.key], node.met_by(server, target.family)
                 notes = [describe_result(each.failure) for each in state.failed.values()]
                 notes += [f"warning={warning.caution}" for _, warning in state.warnings]
-                yield f"    {target.address} {sorted(met)}: {state.assessment.label} {' '.join(notes)}"
+                summary = " ".join([state.assessment.label, *notes])
+                yield f"    {target.address} {sorted(met)}: {summary}"
     for violation in properties.violations(moment):
         excuse = lookalikes.explanation(moment.world, violation) or "NOT EXPLAINED"
-        yield f"  property {violation.property}, node {violation.node.number}: {violation.text} ({excuse})"
+        place = f"property {violation.property}, node {violation.node.number}"
+        yield f"  {place}: {violation.text} ({excuse})"
 
 
 async def replay(name, words):

@@ -84,6 +84,8 @@ CONDITIONS = {
     "stuck-queue": Condition(Effect.KEEPS, {"agent": "down # mail waits for 10 minutes"}, "agent"),
 }
 # fmt: on
+# These keep a check from seeing how a node treats real mail, and do not make it fail.
+POLICIES = ("greylisted", "limited", "no-null-sender", "slow-rcpt", "agent-blocked")
 
 
 def replies_of(names):

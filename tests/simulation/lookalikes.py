@@ -7,18 +7,20 @@ explains fails the simulation. docs/health.md has the same rows for operators.
 from collections.abc import Callable
 from typing import NamedTuple
 
-from simulation.conditions import HARM
-
-# What keeps the transaction check from seeing how a node treats real mail.
-_POLICIES = ("greylisted", "limited", "no-null-sender", "slow-rcpt")
+from simulation.conditions import HARM, POLICIES
+from simulation.setups import tier_of
 
 
 class Lookalike(NamedTuple):
-    """One row; `explains` gets the world, and the node that rrdns has misjudged."""
+    """One row. `example` is a setup and a sequence that leads to this world.
+
+    `explains` gets the world, and the node that rrdns has misjudged.
+    """
 
     world: str
     looks_like: str
     side: str
+    example: str
     explains: Callable
 
 
@@ -36,8 +38,12 @@ def _has_witness(world):
     )
 
 
-def _new_policy(_, node):
-    return node.works and "no-postmaster" in node.names
+def _new_policy(world, node):
+    if "no-postmaster" in world.setup.at_first:
+        return False
+    # If all working nodes are removed in this way, the host fails open.
+    working = [node] if node.works else [each for each in world.nodes if each.works]
+    return bool(working) and all("no-postmaster" in each.names for each in working)
 
 
 def _never_accepted(world, node):
@@ -47,9 +53,10 @@ def _never_accepted(world, node):
 
 def _behind_a_policy(world, node):
     def is_hidden(one):
-        return not one.works and _meets(world, one, *_POLICIES)
+        return not one.works and _meets(world, one, *POLICIES)
 
-    is_displaced = node.works and node.disturbs("ns1") and any(map(is_hidden, world.nodes))
+    is_second_choice = node.disturbs("ns1") or tier_of(world.setup, node.number) > 1
+    is_displaced = node.works and is_second_choice and any(map(is_hidden, world.nodes))
     return is_hidden(node) or is_displaced
 
 
@@ -71,7 +78,7 @@ def _first_seen_rejecting(_, node):
 
 def _minority(world, node):
     others_hang = any(each.names & {"hung", "stalls", "greets-late"} for each in world.nodes)
-    is_refused = _meets(world, node, "listed", "spf") or others_hang and "banned" in node.names
+    is_refused = _meets(world, node, "listed", "spf") or (others_hang and "banned" in node.names)
     return node.works and is_refused
 
 
@@ -83,24 +90,29 @@ def _filler(world, node):
 # fmt: off
 LOOKALIKES = (
     Lookalike("A working node begins to refuse the postmaster.",
-              "it bounces all mail", "removed, until `node reset`", _new_policy),
+              "it bounces all mail", "removed, until `node reset`",
+              "default no-postmaster:1", _new_policy),
     Lookalike("Default check: a node that never accepted the postmaster bounces mail.",
-              "Exim as it is shipped", "kept", _never_accepted),
-    Lookalike("A node breaks while it greylists, limits or refuses the checks by policy.",
-              "it works", "kept", _behind_a_policy),
+              "Exim as it is shipped", "kept",
+              "default-exim bounces-rcpt:1", _never_accepted),
+    Lookalike("A node breaks while it greylists, limits or refuses a check by policy.",
+              "it works", "kept",
+              "samples greylisted:1 dead-filter:1", _behind_a_policy),
     Lookalike("A node bounces the control or the postmaster, and there is no witness.",
-              "the sender fails SPF, or is on a block list", "kept, and reported", _no_witness),
+              "the sender fails SPF, or is on a block list", "kept, and reported",
+              "two-nodes banned:1 bounces-data:2", _no_witness),
     Lookalike("A node's scanner, or without a witness its filter, is dead from the start.",
               "it has no scanner, or filters after the queue", "kept, with a warning",
-              _never_filtered),
+              "samples add-dead-scanner", _never_filtered),
     Lookalike("An after-queue node with samples rejects everything at first, and is repaired.",
               "the sender failed SPF, and the filter has died", "removed, until `node reset`",
-              _first_seen_rejecting),
+              "after-queue bounces-data:1 rebuild@ns1 repair", _first_seen_rejecting),
     Lookalike("Nothing passes, and the working nodes refuse the checks in a way that most do not.",
               "they bounce mail, or are off beside nodes that greet late", "left out; mail waits",
-              _minority),
+              "samples defers:all listed:1 end-defers:1", _minority),
     Lookalike("Too few nodes pass for `min_healthy`, and a harmful one rejects the checks.",
-              "the name server is on its block list", "returned, as configured", _filler),
+              "the name server is on its block list", "returned, as configured",
+              "min-healthy bounces-rcpt:all end-bounces-rcpt:1", _filler),
 )
 # fmt: on
 

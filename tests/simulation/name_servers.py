@@ -196,7 +196,7 @@ class Simulator:
             moment.states[server][key] = self._after_event.setdefault((id(state), now), after)[0]
 
     async def _check(self, moment, server, target, kind, conditions, now, elapsed):
-        """Run one check; return the new state, the seconds until the next run, and the old state."""
+        """Run one check; return the new state, the seconds until its next run, and the old one."""
         states, settings, compared = moment.states[server], target.settings, []
         state, result = states[target.key], None
 

@@ -1,4 +1,4 @@
-"""Stands in for the sockets: runs the real SMTP dialogues against the replies of a world's nodes."""
+"""Stands in for the sockets: runs the real SMTP dialogues against a world's nodes."""
 
 import asyncio
 from contextlib import ExitStack, contextmanager

@@ -1,12 +1,14 @@
 """What must hold once the world has settled. Each function yields the violations on one server."""
 
 import itertools
+import statistics
+from fractions import Fraction
 from typing import NamedTuple
 
 from rrdns.model.assessment import Harm
 from rrdns.model.targets import Family, Verdict
 from rrdns.web.concerns import Level
-from simulation.conditions import HARM, Effect, replies_of
+from simulation.conditions import HARM, POLICIES, Effect, replies_of
 from simulation.setups import pool_of, tier_of
 
 
@@ -24,8 +26,10 @@ class Violation(NamedTuple):
 
 def _is_sound(world, node, family="ipv4"):
     """Return whether a node works and nothing disturbs its checks, but for a cluster's minority."""
-    servers = world.setup.servers
-    return node.works and 2 * sum(node.disturbs(each, family) for each in servers) < len(servers)
+    disturbed = [node.disturbs(each, family) for each in world.setup.servers]
+    # The others outvote a disturbed server only if they can judge the same step.
+    is_outvoted = 2 * sum(disturbed) < len(disturbed) and node.names.isdisjoint(POLICIES)
+    return node.works and (is_outvoted or not any(disturbed))
 
 
 def _families(world):
@@ -56,11 +60,11 @@ def harmful_nodes_are_out(moment, server):
 
 
 def _harm_share(world, answers):
-    """Return the share of mail that is harmed; a sender goes on until a node takes or rejects it."""
+    """Return the share of mail that is harmed; senders go on until a node takes or rejects it."""
     for answer in answers:
         effects = [world.nodes[number - 1].effect for number in answer]
         if final := [each for each in effects if each is not Effect.DELAYS]:
-            return sum(each in HARM for each in final) / len(final)
+            return Fraction(sum(each in HARM for each in final), len(final))
     return None
 
 
@@ -71,15 +75,18 @@ def no_worse_than_static(moment, server):
         return
     in_service = [node.number for node in world.nodes if node.is_in_service]
     static = [[n for n in in_service if pool_of(world.setup, n) == pool] for pool in "ab"]
-    for answers in itertools.product(*moment.answers[server][Family.IPV4]):
-        share, returned = _harm_share(world, answers), frozenset.union(*answers)
-        if share is None:
-            for node in filter(lambda node: node.works, world.nodes):
-                yield Violation("3", "only dead addresses, although this node works", node)
-        elif share > _harm_share(world, static):
-            for node in (world.nodes[number - 1] for number in returned):
-                if node.effect in HARM:
-                    yield Violation("3", f"more harm than static: {node.effect.value}", node)
+    shares = [
+        _harm_share(world, answers)
+        for answers in itertools.product(*moment.answers[server][Family.IPV4])
+    ]
+    if None in shares:
+        for node in filter(lambda node: node.works, world.nodes):
+            yield Violation("3", "only dead addresses, although this node works", node)
+    # A host may return its addresses in turns, and the mail follows the mean.
+    elif statistics.mean(shares) > _harm_share(world, static):
+        for node in (world.nodes[number - 1] for number in moment.returned(server)):
+            if node.effect in HARM:
+                yield Violation("3", f"more harm than static: {node.effect.value}", node)
 
 
 def _has_begun_to_reject(node, server):

@@ -1,4 +1,4 @@
-"""Runs a sequence through the real scheduler in virtual time, with no probe skipped or looked up."""
+"""Runs a sequence through the real scheduler in virtual time, and skips or looks up nothing."""
 
 import asyncio
 from unittest.mock import patch

@@ -1,7 +1,6 @@
 """Tries sequences of events, and reports the shortest one for each kind of violation."""
 
 import random
-from collections import Counter
 
 from simulation import lookalikes, properties
 from simulation.name_servers import QUICK_SECONDS, SETTLE_SECONDS, Moment, Simulator
@@ -9,7 +8,7 @@ from simulation.setups import SETUPS
 from simulation.world import Event, World
 
 _START, _RESTART = Event.of("rebuild"), Event.of("restart@ns1")
-_RESTART_SECONDS = 60.0
+_SOON_SECONDS = 50.0
 _ENDINGS = ("end-", "undrain", "restart", "reset", "repair")
 
 
@@ -17,11 +16,11 @@ class Search:
     """The sequences that have been tried in one setup.
 
     - `failures` has the shortest sequence for each kind of violation that no look-alike explains.
-    - `explained` counts the other violations, by look-alike.
+    - `explained` has the shortest sequence for each look-alike that has explained one.
     """
 
     def __init__(self, name, network):
-        self.name, self.failures, self.explained, self.sequences = name, {}, Counter(), 0
+        self.name, self.failures, self.explained = name, {}, {}
         self._simulator = Simulator(network)
         self._fresh = {
             (): self._simulator.happen(Moment(World.of(SETUPS[name]), 0.0, {}, {}), _START)
@@ -47,14 +46,17 @@ class Search:
             self._settled[words] = await self._simulator.wait(fresh, SETTLE_SECONDS)
         return self._settled[words]
 
+    async def soon_after(self, words):
+        """Return the moment at which every check has met the last event, but no hold has ended."""
+        return await self._simulator.wait(await self._just_after(words), _SOON_SECONDS)
+
     async def restarted(self, words):
-        """Return the moment soon after a restart of a server in that world."""
+        """Return the moment soon after a restart of a server in the settled world."""
         moment = self._simulator.happen(await self.settled(words), _RESTART)
-        return await self._simulator.wait(moment, _RESTART_SECONDS)
+        return await self._simulator.wait(moment, _SOON_SECONDS)
 
     async def judge(self, words):
         """Judge a sequence, the same with a restart, and the same after all has been repaired."""
-        self.sequences += 1
         moment = await self.settled(words)
         self._note(words, moment, properties.violations(moment))
         restarted = await self.restarted(words)
@@ -66,11 +68,11 @@ class Search:
 
     def _note(self, words, moment, violations):
         for violation in violations:
-            if lookalike := lookalikes.explanation(moment.world, violation):
-                self.explained[lookalike] += 1
-            else:
+            known, kind = self.explained, lookalikes.explanation(moment.world, violation)
+            if kind is None:
+                known = self.failures
                 kind = violation.property, violation.text, *sorted(violation.node.names)
-                self.failures[kind] = min(self.failures.get(kind, words), words, key=len)
+            known[kind] = min(known.get(kind, words), words, key=len)
 
     async def every_sequence(self, length, words=()):
         """Judge all sequences of up to `length` events, with time to settle between them.
@@ -86,10 +88,10 @@ class Search:
 
     async def random_sequences(self, count, length):
         """Judge seeded sequences after each of their events."""
-        for number in range(count):
-            words = ()
-            for words in _growing(self.name, number, length):
-                await self.judge(words)
+        for seed in range(count):
+            words = random_sequence(self.name, seed, length)
+            for end in range(length):
+                await self.judge(words[: end + 1])
 
     def report(self):
         """Return a command for each failure, the shortest first."""
@@ -99,7 +101,8 @@ class Search:
         ]
 
 
-def _growing(name, seed, length):
+def random_sequence(name, seed, length):
+    """Return a seeded sequence of events that can happen in a setup."""
     dice, world, words = random.Random(f"{name} {seed}"), World.of(SETUPS[name]), ()
     for _ in range(length):
         choices = list(world.events())
@@ -108,4 +111,4 @@ def _growing(name, seed, length):
         word = dice.choice(endings if dice.random() < 0.4 else choices)
         world = world.after(Event.of(word))
         words = (*words, f"+{word}" if words and dice.random() < 0.3 else word)
-        yield words
+    return words

@@ -1,0 +1,142 @@
+"""The health rules keep their properties; `__init__.py` says where to read on."""
+
+import asyncio
+import functools
+
+import pytest
+from support.stages.scheduler import VirtualLoop
+
+from simulation.lookalikes import LOOKALIKES
+from simulation.network import Network
+from simulation.scheduled import through_the_scheduler
+from simulation.search import Search, random_sequence
+from simulation.setups import SETUPS
+
+# situation -> the setup and its events, and the nodes whose IPv4 addresses are returned in the end
+# fmt: off
+SITUATIONS = {
+    "a node reboots while the name server's IPv4 address is listed":
+        ("listed-ipv6 off:1", {1, 2, 3}),
+    "a node with a lasting warning bans one member":
+        ("cluster banned:1@ns1", {1, 2}),
+    "two members cannot judge a dead filter":
+        ("cluster limited:1@ns1 limited:1@ns2 dead-filter:1", {2}),
+    "a new node has a dead filter":
+        ("samples add-dead-filter", {1, 2, 3}),
+    "a new node bounces every message":
+        ("samples add-bounces-data", {1, 2, 3}),
+    "a filter dies after it has rejected the control":
+        ("spf dead-filter:1", {2, 3}),
+    "the name server is listed after a filter has died":
+        ("samples dead-filter:1 listed:all", {2, 3}),
+    "the sender fails SPF after a scanner has died":
+        ("tiers dead-scanner:1 spf:all", {2}),
+    "a dead filter is the only node that accepts the control":
+        ("two-nodes dead-filter:1 spf:all", {2}),
+    "a node without a scanner rejects everything for some seconds":
+        ("no-scanner bounces-data:1 +end-bounces-data:1", {1, 2, 3}),
+    "a node begins to refuse the null sender during a drain":
+        ("default drain:1 no-null-sender:1 undrain:1", {1, 2, 3}),
+    "a node begins to refuse the null sender after it has deferred mail":
+        ("default defers-rcpt:1 no-null-sender:1 end-defers-rcpt:1", {1, 2, 3}),
+    "a node begins to refuse the null sender after it has rejected mail":
+        ("default listed:1 no-null-sender:1 end-listed:1", {1, 2, 3}),
+    "a node that is slow at RCPT TO defers mail for a while":
+        ("default slow-rcpt:1 defers:1 end-defers:1", {1, 2, 3}),
+    "a node begins to bounce all mail, with the default check":
+        ("default bounces-rcpt:1", {2, 3}),
+    "the same, after the name server was listed":
+        ("default listed:all repair bounces-rcpt:1", {2, 3}),
+    "one node greets with 421, and the others refuse the checks":
+        ("samples greets-421:1 listed:all", {1, 2, 3}),
+    "a node is added while it is off, and IPv6 has no route":
+        ("default-ipv6 no-route:all add-off", {1, 2, 3}),
+    "a reset ends the removal for a new policy":
+        ("default no-postmaster:1 reset:1", {1, 2, 3}),
+}
+# fmt: on
+
+
+def in_virtual_time(test):
+    @functools.wraps(test)
+    def run(*arguments, **fixtures):
+        with asyncio.Runner(loop_factory=VirtualLoop) as runner:
+            runner.run(test(*arguments, **fixtures))
+
+    return run
+
+
+@pytest.fixture
+def network():
+    with Network().plugged_in() as plugged_in:
+        yield plugged_in
+
+
+def assert_no_failure(search):
+    assert not search.failures, "\n".join(["replay with:", *search.report()])
+
+
+@pytest.mark.parametrize("situation", SITUATIONS)
+@in_virtual_time
+async def test_a_situation(network, situation):
+    sequence, returned = SITUATIONS[situation]
+    setup, *words = sequence.split()
+    search = Search(setup, network)
+    await search.judge(tuple(words))
+    assert_no_failure(search)
+    assert not search.explained
+    assert (await search.settled(tuple(words))).returned("ns1") == returned
+
+
+@pytest.mark.parametrize("row", LOOKALIKES, ids=lambda row: row.example)
+@in_virtual_time
+async def test_each_lookalike_is_needed(network, row):
+    setup, *words = row.example.split()
+    search = Search(setup, network)
+    await search.judge(tuple(words))
+    assert_no_failure(search)
+    assert list(search.explained) == [row.world]
+
+
+@pytest.mark.parametrize(
+    ("servers", "returned"), [(("@ns1", "@ns2"), {1, 2}), (("",), {2})], ids=["in turn", "together"]
+)
+@in_virtual_time
+async def test_only_outages_that_the_cluster_confirms_count_as_flapping(network, servers, returned):
+    cuts = [f"+{end}banned:1{at}" for at in servers for _ in range(3) for end in ("", "end-")]
+    moment = await Search("cluster", network).soon_after(("repair", *cuts))
+    assert [moment.returned(server) for server in moment.states] == [returned] * 3
+
+
+@pytest.mark.parametrize("setup", SETUPS)
+@in_virtual_time
+async def test_every_single_event(network, setup):
+    search = Search(setup, network)
+    await search.every_sequence(1)
+    await search.random_sequences(3, 5)
+    assert_no_failure(search)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("setup", SETUPS)
+@in_virtual_time
+async def test_every_two_events_and_longer_sequences(network, setup):
+    search = Search(setup, network)
+    await search.every_sequence(2)
+    await search.random_sequences(40, 6)
+    assert_no_failure(search)
+
+
+@pytest.mark.parametrize(
+    "setup",
+    [name if name == "agent" else pytest.param(name, marks=pytest.mark.slow) for name in SETUPS],
+)
+@in_virtual_time
+async def test_the_real_scheduler_gives_the_same_result(setup):
+    words = random_sequence(setup, 0, 3)
+    with Network().plugged_in() as network:
+        quick = await Search(setup, network).settled(words)
+    real = await through_the_scheduler(setup, words)
+    assert real.answers == quick.answers, words
+    for server in quick.states:
+        assert real.headline(server).level is quick.headline(server).level, words
