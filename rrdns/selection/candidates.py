@@ -117,7 +117,8 @@ def following_their_nodes(
             if one.node in working:
                 return one._replace(standing=Eligibility.UNVERIFIED)
             if working and (other := failed.get(one.node)):
-                return one._replace(standing=Eligibility.FAILED, assessment=other.assessment)
+                assessment = other.assessment._replace(is_unchecked=True)
+                return one._replace(standing=Eligibility.FAILED, assessment=assessment)
         return one
 
     return list(map(followed, candidates))

@@ -125,7 +125,8 @@ def _possibly_working(candidates: Sequence[Candidate]) -> list[Candidate]:
     - Drained addresses. If all are drained, those that fail their checks.
     - Those that do harm, if most reachable ones do not. A wrong check would show on those too.
     - Those with a proved harm, if most reachable ones have none, or if they have a second failure.
-    - Unreachable ones, if at least half of all greet late: those work, and senders wait for them.
+    - Unreachable ones, if others are known to work: one is overloaded and passes now and then, or
+      at least half of all greet late, for which senders wait.
     """
     pool = undrained(candidates) or list(candidates)
     pool = [one for one in pool if not (one.assessment.failures or _may_harm(one))] or pool
@@ -137,7 +138,8 @@ def _possibly_working(candidates: Sequence[Candidate]) -> list[Candidate]:
         harmful = [each for each in reachable if _shows(each, harm)]
         if 2 * len(harmful) < len(reachable):
             left_out += harmful
-    if 2 * sum(Failure.STALLS in each.assessment.failures for each in reachable) >= len(pool):
+    late = sum(Failure.STALLS in each.assessment.failures for each in reachable)
+    if 2 * late >= len(pool) or any(each.assessment.was_busy for each in reachable):
         pool = reachable
     addresses = {each.member.target.packed for each in left_out}
     return [each for each in pool if each.member.target.packed not in addresses] or pool

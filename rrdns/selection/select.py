@@ -170,7 +170,8 @@ def _any_works(candidates: Iterable[Candidate]) -> bool:
 
 def _answer(host: Host, own: _Pool, spare: _Pool, *, has_alternative: bool) -> Answer:
     enough = spare.enough if _any_works(spare.enough) else own.enough or spare.enough
-    has_failed = any(each.standing is Eligibility.FAILED for each in own.candidates)
+    checked = (each for each in own.candidates if not each.cannot_be_checked)
+    has_failed = any(each.standing is Eligibility.FAILED for each in checked)
     is_doubtful = has_failed and all(each.cannot_be_checked for each in enough)
     if not own.candidates or (enough and not is_doubtful):
         return Answer(enough)

@@ -218,7 +218,8 @@ def test_tiers_and_the_fallback_step_in_and_back(tmp_path: Path, port: int) -> N
         assert turns == {frozenset({ONE}), frozenset({TWO})}
         assert degraded() == {"mx2", "mx4"}
         nodes["server3"].kill()
-        answers({"mx1": {ONE, TWO}, "mx2": {ONE, TWO}, "mx4": {BALANCER}}, "all fail open")
+        everyone = {"mx1": {ONE, TWO, THREE}, "mx2": {ONE, TWO}, "mx4": {BALANCER}}
+        answers(everyone, "all fail open")
         assert degraded() == {"mx1", "mx2", "mx4"}
         nodes["balancer"] = start_node(places["balancer"], tmp_path / "again.log")
         nodes["server2"] = start_node(places["server2"], tmp_path / "again2.log")

@@ -87,7 +87,7 @@ def test_each_of_a_hosts_own_addresses_counts_as_a_node():
 
 @pytest.mark.parametrize(
     ("states", "need", "wanted"),
-    [("u u u", 1, "23"), ("u u d", 2, "12"), ("u d d", 1, "1"), ("d d d", 1, "23"),
+    [("u u u", 1, "23"), ("u u d", 2, "12"), ("u d d", 1, "1"), ("d d d", 1, "123"),
      ("u d 2u", 1, "3")],
 )  # fmt: skip
 def test_weight_0_is_a_reserve_with_the_policy_proportional(states, need, wanted):

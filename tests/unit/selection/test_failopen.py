@@ -60,8 +60,10 @@ def selected(v4, v6="", need=1, drained="", **options):
         ("l d u", "", ("13", "")),
         ("l c a", "", ("12", "")),
         ("d d", "l l", ("12", "12")),
-        # But it follows a node whose other address shows harm.
-        ("v u c", "l l l", ("2", "23")),
+        # But while a node works, it follows its node's other address.
+        ("v u c", "l l l", ("2", "2")),
+        ("u u c", "l l l", ("12", "12")),
+        ("r r r", "l l l", ("123", "123")),
     ],
 )
 def test_the_most_promising_addresses_are_returned(v4, v6, wanted):

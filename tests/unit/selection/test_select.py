@@ -56,9 +56,9 @@ from rrdns.selection.select import select
         ("u d 2u 2u", count(2), "34", False, False),
         ("u d 2u 2d", count(2), "13", False, False),
         ("u d 2u 2d 3d", count(3), "123", True, False),
-        ("d d 2d", count(1), "12", True, True),
-        ("5d 5d 7d", count(1), "12", True, True),
-        ("2d 1d", count(1), "2", True, True),
+        ("d d 2d", count(1), "123", True, True),
+        ("5d 5d 7d", count(1), "123", True, True),
+        ("2d 1d", count(1), "12", True, True),
         # Addresses that have yet to pass their checks ("p") fill up before failed ones.
         ("u p", count(1), "1", False, False),
         ("? p", count(1), "1", False, False),
@@ -184,7 +184,7 @@ def test_a_host_without_members_answers_nothing() -> None:
             "d d 2d",
             "",
             count(1),
-            ["down, returned because too few are healthy (fail open)"] * 2 + ["down"],
+            ["down, returned because too few are healthy (fail open)"] * 3,
         ),
     ],
 )

@@ -165,7 +165,7 @@ async def _is_none(awaitable):
 
 async def test_refused_samples_and_failures_survive_a_restart_with_another_check(tmp_path):
     async with nodes(tmp_path, f"transaction: {{{SAMPLES}}}") as (stage, (first, second, _)):
-        second.replies = {"gtube": "250 queued", "eicar": "250 queued"}
+        second.replies = {"eicar": "250 queued"}
         async with stage.running(state_directory=str(tmp_path)):
             await until(lambda: len(state(stage).memory.refused) == 2)
         first.replies = second.replies

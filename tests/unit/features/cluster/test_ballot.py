@@ -7,11 +7,13 @@ import pytest
 from rrdns.features.cluster.ballot import Ballot
 from rrdns.features.cluster.etcd import EtcdError
 from rrdns.features.cluster.keys import Keys
+from rrdns.model.assessment import Evidence
 from rrdns.model.targets import Check, TargetKey, Verdict
 
 ONE, TWO = (TargetKey(f"192.0.2.{number}", 25, Check.EHLO) for number in (1, 2))
 FIRST, SECOND = (f"/r/1/votes/ns1/192.0.2.{number},25,ehlo" for number in (1, 2))
 SEEN, SENT_ALERTS = "/r/1/seen/ns1", "/r/1/told/ns1"
+EVIDENCE = "/r/1/checks/ns1/192.0.2.2,25,ehlo"
 DAMPED = "/r/1/damped/ns1"
 
 
@@ -49,10 +51,24 @@ async def test_changes_are_written_until_etcd_has_them() -> None:
     assert await written() == {
         FIRST: b"down",
         SECOND: None,
+        EVIDENCE: None,
         SEEN: b"12",
         SENT_ALERTS: b"a b",
         **damped,
     }
+
+
+async def test_evidence_is_written_before_its_vote_and_only_if_it_changes() -> None:
+    ballot, etcd = Ballot(Keys("/r"), "ns1"), AsyncMock()
+    ballot.votes = {TWO: Verdict.DOWN}
+    ballot.details = {TWO: Evidence(frozenset({"fast"}), frozenset({"eicar"}))}
+    await ballot.write(etcd, 7)
+    await ballot.write(etcd, 7)
+    ballot.details = {}
+    await ballot.write(etcd, 7)
+    first, second = (call.args[0] for call in etcd.write.await_args_list)
+    assert list(first.items())[:2] == [(EVIDENCE, b"+fast -eicar"), (SECOND, b"down")]
+    assert second == {EVIDENCE: None}
 
 
 async def test_keys_lost_during_a_write_are_written_again() -> None:

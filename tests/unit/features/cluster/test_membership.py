@@ -18,11 +18,13 @@ from rrdns.features.cluster.keys import Member, write_member
 from rrdns.features.cluster.membership import Membership
 from rrdns.features.cluster.model import ClusterSettings, EtcdSettings
 from rrdns.features.cluster.override_records import Record
+from rrdns.model.assessment import Evidence
 from rrdns.model.targets import Check, TargetKey, Verdict
 from rrdns.selection.overrides import Place
 
 TARGET = TargetKey("192.0.2.11", 25, Check.EHLO)
 OTHER = TargetKey("192.0.2.12", 25, Check.EHLO)
+EVIDENCE = Evidence(frozenset({"fast", "mail"}), frozenset({"rcpt"}))
 PLACE: Place = ("server1", None)
 MEMBER = Member("1", 5.0, "0.2.0", 2)
 DOWN = Record(Verdict.DOWN, 1000.0, "ns1", "new disks")
@@ -80,7 +82,7 @@ async def test_votes_wakes_and_overrides_reach_the_others(etcd: EtcdServer) -> N
     settings = _settings(etcd, "/one")
     async with member(settings, "ns1") as (one, _), AsyncExitStack() as stack:
         await until(lambda: one.connected, "ns1 is connected")
-        one.cast({TARGET: Verdict.UP, OTHER: Verdict.DOWN})
+        one.cast({TARGET: Verdict.UP, OTHER: Verdict.DOWN}, {OTHER: EVIDENCE})
         assert await one.share({PLACE: DOWN}, 30.0) is None
         assert await one.late(0.0) == []
         # A member that joins later gets the existing votes and overrides.
@@ -88,8 +90,10 @@ async def test_votes_wakes_and_overrides_reach_the_others(etcd: EtcdServer) -> N
         await until(lambda: heard.orders == [DOWN], "the order is followed")
         await until(lambda: two.votes.get("ns1") == {TARGET: Verdict.UP, OTHER: Verdict.DOWN})
         assert set(two.members) >= {"ns1"}
-        one.cast({TARGET: Verdict.DOWN})
+        assert two.details["ns1"] == {OTHER: EVIDENCE}
+        one.cast({TARGET: Verdict.DOWN}, {})
         one.wake(TARGET)
+        await until(lambda: not two.details.get("ns1"), "the evidence is withdrawn")
         await until(lambda: two.votes["ns1"] == {TARGET: Verdict.DOWN}, "the votes changed")
         await until(lambda: heard.wakes == [TARGET], "a wake-up")
         lifted = Record(None, DOWN.stamp - 600, "ns2")
@@ -111,12 +115,12 @@ async def test_votes_count_while_a_member_connects_again(
     settings = _settings(etcd, "/again")
     seen = []
     async with member(settings, "ns1") as (one, _), member(settings, "ns2") as (two, heard):
-        one.cast({TARGET: Verdict.DOWN, OTHER: Verdict.UP})
+        one.cast({TARGET: Verdict.DOWN, OTHER: Verdict.UP}, {})
         await until(lambda: len(two.votes.get("ns1", ())) == 2, "the votes are there")
         heard.on_votes = lambda: seen.append(dict(two.votes["ns1"]))
         # ns1 withdraws its vote on one target, and loses its etcd connection while writing that.
         monkeypatch.setattr(Etcd, "write", Mock(side_effect=EtcdError("a trouble")))
-        one.cast({TARGET: Verdict.DOWN})
+        one.cast({TARGET: Verdict.DOWN}, {})
         await until(lambda: not one.connected, "ns1 has lost its connection")
         monkeypatch.undo()
         await until(lambda: two.votes["ns1"] == {TARGET: Verdict.DOWN}, "one vote is withdrawn")
@@ -132,7 +136,7 @@ async def test_overrides_without_etcd_are_passed_on_later(etcd: EtcdServer, tmp_
         with server.running():
             await until(lambda: one.connected and not one.alone, "ns1 is connected")
             await until(lambda: one.overrides.synced.get(PLACE) == DOWN, "the order is in etcd")
-            one.cast({TARGET: Verdict.UP})
+            one.cast({TARGET: Verdict.UP}, {})
             await until(lambda: "up" in server.ctl("get", "--prefix", "/two/1/votes"))
             # If its keys are deleted from etcd, the member writes them again.
             server.ctl("del", "--prefix", "/two")
@@ -177,7 +181,7 @@ async def test_a_full_etcd_leaves_a_server_alone_until_it_takes_writes(
             await until(lambda: one.connected, "ns1 is connected")
             with pytest.raises(AssertionError, match="database space exceeded"):
                 await asyncio.to_thread(_fill, server)
-            one.cast({TARGET: Verdict.DOWN})
+            one.cast({TARGET: Verdict.DOWN}, {})
             await until(lambda: one.alone, "ns1 is alone")
 
             async def is_refused_as_full() -> bool:

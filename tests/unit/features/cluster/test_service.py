@@ -51,7 +51,7 @@ class StandIn:
         self.trouble = None
         self.own: Votes = {}
         self.others: dict[str, Votes] = {}
-        self.damped = {}
+        self.damped, self.details = {}, {}
         self.woken: list[TargetKey] = []
         StandIn.latest = self
 
@@ -62,8 +62,9 @@ class StandIn:
     def damp(self, targets) -> None:
         self.damped[self.name] = targets
 
-    def cast(self, votes: Votes) -> None:
+    def cast(self, votes: Votes, details) -> None:
         self.own = votes
+        self.details[self.name] = details
 
     def wake(self, target: TargetKey) -> None:
         self.woken.append(target)

@@ -82,9 +82,13 @@ def test_an_overloaded_node_that_stays_in_dns_is_back():
     assert next(doubts(state)).startswith("fails the fast check")
 
 
-@pytest.mark.parametrize("result", [GREYLISTED, UNFILTERED])
-def test_a_node_that_the_server_keeps_without_a_pass_is_back_with_a_warning(result):
-    state = after_drain(GREYLISTED, result)
+def test_a_node_that_does_not_filter_is_not_back_even_if_the_server_keeps_it():
+    state = after_drain(GREYLISTED, UNFILTERED)
+    assert objection(state) == "fails the transaction check: accepted test spam"
+
+
+def test_a_node_that_the_server_keeps_without_a_pass_is_back_with_a_warning():
+    state = after_drain(GREYLISTED, GREYLISTED)
     [doubt] = doubts(state)
     assert objection(state) is None
     assert doubt.startswith("is back without passing the transaction check")

@@ -86,8 +86,9 @@ def test_other_contents_have_a_newer_serial(change: tuple[str, str]) -> None:
 
 def test_the_same_contents_are_the_same_object_under_the_old_serial() -> None:
     assert renewed(contents(serial=200), OLD, NOW) is OLD
+    # The first name server is the checks' fallback HELO name, so it must stay the same.
     moved_down = CONFIGURATION.replace(
-        "zones:\n", "zones:\n  a.example:\n    nameservers: {ns1: 192.0.2.1}\n"
+        "zones:\n", "zones:\n  a.example:\n    nameservers: [ns1.example.com.]\n"
         "    hosts: {mx: {role: primary}}\n"
     )  # fmt: skip
     assert renewed(configure(moved_down).zones[APEX].contents, OLD, NOW) is OLD
