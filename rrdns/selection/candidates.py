@@ -114,9 +114,9 @@ def following_their_nodes(
 
     def followed(one: Candidate) -> Candidate:
         if one.cannot_be_checked and one.standing is not Eligibility.DRAINED:
-            if one.node in working:
+            if one.node in working or not working:
                 return one._replace(standing=Eligibility.UNVERIFIED)
-            if working and (other := failed.get(one.node)):
+            if other := failed.get(one.node):
                 assessment = other.assessment._replace(is_unchecked=True)
                 return one._replace(standing=Eligibility.FAILED, assessment=assessment)
         return one

@@ -7,7 +7,7 @@ explains fails the simulation. docs/health.md has the same rows for operators.
 from collections.abc import Callable
 from typing import NamedTuple
 
-from simulation.conditions import HARM, POLICIES
+from simulation.conditions import HARM, POLICIES, REFUSED, SILENT, SLOW, WORKING, replies_of
 from simulation.setups import tier_of
 
 
@@ -53,7 +53,9 @@ def _never_accepted(world, node):
 
 def _behind_a_policy(world, node):
     def is_hidden(one):
-        return not one.works and _meets(world, one, *POLICIES)
+        # A filter that rejects everything for SPF does not show its dead scanner.
+        policies = (*POLICIES, "spf") if "dead-scanner" in one.names else POLICIES
+        return not one.works and _meets(world, one, *policies)
 
     is_second_choice = node.disturbs("ns1") or tier_of(world.setup, node.number) > 1
     is_displaced = node.works and is_second_choice and any(map(is_hidden, world.nodes))
@@ -76,10 +78,19 @@ def _first_seen_rejecting(_, node):
     return node.works and "after-queue" in node.names and node.was_first_seen_rejecting
 
 
+def _first_fault(node):
+    """Return the first reply to the checks that a working node would not give, or ""."""
+    replies = replies_of(node.met_by("ns1"))
+    return next((replies[step] for step in WORKING if replies[step] != WORKING[step]), "")
+
+
 def _minority(world, node):
-    others_hang = any(each.names & {"hung", "stalls", "greets-late"} for each in world.nodes)
-    is_refused = _meets(world, node, "listed", "spf") or (others_hang and "banned" in node.names)
-    return node.works and is_refused
+    faults = [_first_fault(each) for each in world.nodes if each.is_in_service]
+    reachable = [fault for fault in faults if fault != REFUSED]
+    if "banned" in node.names:
+        return node.works and 2 * (faults.count(SILENT) + faults.count(SLOW)) >= len(faults)
+    is_minority = 2 * sum(fault.startswith("5") for fault in reachable) <= len(reachable)
+    return node.works and _meets(world, node, "listed", "spf") and is_minority
 
 
 def _filler(world, node):

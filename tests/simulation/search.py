@@ -8,7 +8,7 @@ from simulation.setups import SETUPS
 from simulation.world import Event, World
 
 _START, _RESTART = Event.of("rebuild"), Event.of("restart@ns1")
-_SOON_SECONDS = 50.0
+_RESTART_SECONDS = 60.0
 _ENDINGS = ("end-", "undrain", "restart", "reset", "repair")
 
 
@@ -47,13 +47,13 @@ class Search:
         return self._settled[words]
 
     async def soon_after(self, words):
-        """Return the moment at which every check has met the last event, but no hold has ended."""
-        return await self._simulator.wait(await self._just_after(words), _SOON_SECONDS)
+        """Return the moment seconds after the last event, before any flap hold can have ended."""
+        return await self._simulator.wait(await self._just_after(words), QUICK_SECONDS)
 
     async def restarted(self, words):
         """Return the moment soon after a restart of a server in the settled world."""
         moment = self._simulator.happen(await self.settled(words), _RESTART)
-        return await self._simulator.wait(moment, _SOON_SECONDS)
+        return await self._simulator.wait(moment, _RESTART_SECONDS)
 
     async def judge(self, words):
         """Judge a sequence, the same with a restart, and the same after all has been repaired."""

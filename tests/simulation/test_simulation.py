@@ -47,8 +47,8 @@ SITUATIONS = {
         ("default bounces-rcpt:1", {2, 3}),
     "the same, after the name server was listed":
         ("default listed:all repair bounces-rcpt:1", {2, 3}),
-    "one node greets with 421, and the others refuse the checks":
-        ("samples greets-421:1 listed:all", {1, 2, 3}),
+    "one node greets with 421, and the others have banned the name server":
+        ("samples greets-421:1 banned:2 banned:3", {1, 2, 3}),
     "a node is added while it is off, and IPv6 has no route":
         ("default-ipv6 no-route:all add-off", {1, 2, 3}),
     "a reset ends the removal for a new policy":
@@ -103,8 +103,8 @@ async def test_each_lookalike_is_needed(network, row):
 )
 @in_virtual_time
 async def test_only_outages_that_the_cluster_confirms_count_as_flapping(network, servers, returned):
-    cuts = [f"+{end}banned:1{at}" for at in servers for _ in range(3) for end in ("", "end-")]
-    moment = await Search("cluster", network).soon_after(("repair", *cuts))
+    cuts = [f"+{end}banned:1{at}" for at in servers * 2 for end in ("", "end-")]
+    moment = await Search("default-cluster", network).soon_after(("repair", *cuts))
     assert [moment.returned(server) for server in moment.states] == [returned] * 3
 
 

@@ -37,7 +37,8 @@ def test_one_sample_makes_the_answer_of_another(prefix: str, rrtype: int) -> Non
     body = other.encoded.wire[other.body_start :]
     assert found.at(len(other.name), OTHER, other.presignature) == body
     assert found.octets + found.apexes * len(OTHER) == len(body)
-    assert found.at(len(other.name), OTHER, b"x" + other.presignature[1:]) is None
+    of_another_layout = bytes([other.presignature[0] ^ 1]) + other.presignature[1:]
+    assert found.at(len(other.name), OTHER, of_another_layout) is None
 
 
 def test_domains_that_differ_in_more_share_nothing() -> None:
