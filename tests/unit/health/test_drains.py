@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 
-from rrdns.health.state import new_state, next_seconds, overridden, step
+from rrdns.health.state import new_state, next_seconds, overridden, reset, step
 from rrdns.model.targets import (
     AgentSettings,
     Check,
@@ -35,6 +35,8 @@ def after(events, settings=SETTINGS):
     for now, event in enumerate(events.split()):
         if event in OVERRIDES:
             state = overridden(state, OVERRIDES[event], now, settings)
+        elif event == "reset":
+            state = reset(state, now, settings)
         else:
             state = step(state, KINDS[event[0]], RESULTS[event[1]], now, settings)
     return state
@@ -86,3 +88,20 @@ def test_a_transaction_that_keeps_a_target_out_is_repeated_soon():
 def test_a_target_without_checks_returns_at_once():
     unchecked = replace(SETTINGS, check=Check.NONE, transaction=None, agent=None)
     assert after("drain undrain", unchecked).assessment.label == "up"
+
+
+@pytest.mark.parametrize(
+    ("events", "label", "is_drained"),
+    [
+        ("f+ t+ a+ reset", "up", False),
+        ("f+ t- t- a+ reset", "pending", False),
+        ("f+ t- t- a+ reset t? a+", "up", False),
+        ("f+ t+ a+ drain undrain f+ t? a+", "pending", False),
+        ("f+ t+ a+ drain undrain f+ t? a+ reset t? a+", "up", False),
+        ("f+ t+ a+ drain reset", "up", True),
+        ("f+ t+ ad reset", "down", True),
+    ],
+)
+def test_a_reset_discards_failures_and_owed_checks_but_no_drain(events, label, is_drained):
+    state = after(events)
+    assert (state.assessment.label, state.is_drained) == (label, is_drained)

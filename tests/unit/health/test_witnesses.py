@@ -102,3 +102,9 @@ def test_without_a_witness_the_earlier_comparison_stands(suspected, earlier, is_
     result = ProbeResult(Reason.OK, suspected=suspected)
     judged = witnesses.without_witness(result, CheckState(failure=earlier), is_shared=is_shared)
     assert judged == (replace(suspected, by_memory=True) if stands else result)
+
+
+def test_a_node_that_begins_to_reject_everything_does_not_show_that_its_filter_is_back():
+    result = ProbeResult(Reason.OK, suspected=CONTROL, by_memory=True)
+    judged = witnesses.without_witness(result, CheckState(failure=UNFILTERED), is_shared=True)
+    assert judged.reason is Reason.INCONCLUSIVE

@@ -3,7 +3,16 @@
 from dataclasses import replace
 
 from rrdns.model.rrtypes import AAAA, A
-from rrdns.model.targets import Check, Family, Memory, ProbeResult, ProbeSettings, Reason, Target
+from rrdns.model.targets import (
+    Caution,
+    Check,
+    Family,
+    Memory,
+    ProbeResult,
+    ProbeSettings,
+    Reason,
+    Target,
+)
 
 V4 = Target("192.0.2.1", ProbeSettings())
 V6 = Target("2001:db8::1", ProbeSettings(port=26, check=Check.TCP))
@@ -31,3 +40,7 @@ def test_only_ok_passes() -> None:
 def test_memory_names_what_was_accepted():
     assert Memory(control=False, postmaster=True).accepted_before == ["postmaster"]
     assert Memory(control=True).accepted_before == ["control"]
+
+
+def test_only_warnings_of_harm_are_critical() -> None:
+    assert {each for each in Caution if each.is_critical} == {"unfiltered", "control_rejected"}

@@ -89,13 +89,16 @@ async def test_a_timeout_while_the_loop_was_late_is_void() -> None:
         await stage.until("down", 8)
 
 
-async def test_a_bug_in_a_probe_is_logged_and_probing_goes_on(
+async def test_a_bug_in_a_probe_raises_a_warning_and_probing_goes_on(
     caplog: pytest.LogCaptureFixture,
 ) -> None:
     async with Stage() as stage:
         await stage.until("up")
         stage.peers.modes[ADDRESS] = "broken"
         await asyncio.sleep(10)
+        [(_, warning)] = stage.scheduler.states[target().key].warnings
+        assert warning.caution == "inconclusive"
+        assert warning.text.startswith("the fast check crashed: RuntimeError")
         stage.peers.modes[ADDRESS] = "refused"
         await stage.until("down", 4)
     errors = [record for record in caplog.records if record.levelno == logging.ERROR]

@@ -19,6 +19,7 @@ from rrdns.selection.overrides import (
     Place,
     carried_out,
     changes,
+    covers,
     idle,
     indexed_roles,
     known_roles,
@@ -295,3 +296,9 @@ def test_a_host_that_an_override_leaves_without_addresses_is_reported_once() -> 
     # The warning is also given for a host that a concurrent reload has just added.
     without = replace(fine, answers={(from_text("other."), 1): next(iter(fine.answers.values()))})
     assert list(troubles(without, broken, ["server1"])) == [line]
+
+
+def test_a_place_covers_a_whole_node_or_one_role() -> None:
+    one = member("server1", "primary", "192.0.2.1")
+    places = [("server1", None), ("server1", "primary"), ("server1", "other"), ("server2", None)]
+    assert [covers({place}, one) for place in places] == [True, True, False, False]

@@ -88,7 +88,7 @@ def test_the_same_contents_are_the_same_object_under_the_old_serial() -> None:
     assert renewed(contents(serial=200), OLD, NOW) is OLD
     # The first name server is the checks' fallback HELO name, so it must stay the same.
     moved_down = CONFIGURATION.replace(
-        "zones:\n", "zones:\n  a.example:\n    nameservers: {ns1.example.com.: null}\n"
+        "zones:\n", "zones:\n  a.example:\n    nameservers: {ns1.example.com.: []}\n"
         "    hosts: {mx: {role: primary}}\n"
     )  # fmt: skip
     assert renewed(configure(moved_down).zones[APEX].contents, OLD, NOW) is OLD
