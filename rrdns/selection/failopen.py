@@ -96,7 +96,6 @@ def _risk(one: Candidate) -> tuple[int, ...]:
         harm is Harm.POSSIBLE,
         Failure.UNREACHABLE in failures,
         Failure.STALLS in failures,
-        len(failures),
         *one.place,
     )
 

@@ -39,11 +39,10 @@ def _has_witness(world):
 
 
 def _new_policy(world, node):
-    if "no-postmaster" in world.setup.at_first:
-        return False
-    # If all working nodes are removed in this way, the host fails open.
+    # If all working nodes are removed in this way, the host fails open with the others.
     working = [node] if node.works else [each for each in world.nodes if each.works]
-    return bool(working) and all("no-postmaster" in each.names for each in working)
+    is_new = node.works or "no-postmaster" not in world.setup.at_first
+    return is_new and bool(working) and all("no-postmaster" in each.names for each in working)
 
 
 def _never_accepted(world, node):

@@ -59,7 +59,7 @@ def harmful_nodes_are_out(moment, server):
                 yield Violation("2", f"returned beside a sound node: {node.effect.value}", node)
 
 
-def _harm_share(world, answers):
+def harm_share(world, answers):
     """Return the share of mail that is harmed; senders go on until a node takes or rejects it."""
     for answer in answers:
         effects = [world.nodes[number - 1].effect for number in answer]
@@ -76,14 +76,14 @@ def no_worse_than_static(moment, server):
     in_service = [node.number for node in world.nodes if node.is_in_service]
     static = [[n for n in in_service if pool_of(world.setup, n) == pool] for pool in "ab"]
     shares = [
-        _harm_share(world, answers)
+        harm_share(world, answers)
         for answers in itertools.product(*moment.answers[server][Family.IPV4])
     ]
     if None in shares:
         for node in filter(lambda node: node.works, world.nodes):
             yield Violation("3", "only dead addresses, although this node works", node)
     # A host may return its addresses in turns, and the mail follows the mean.
-    elif statistics.mean(shares) > _harm_share(world, static):
+    elif statistics.mean(shares) > harm_share(world, static):
         for node in (world.nodes[number - 1] for number in moment.returned(server)):
             if node.effect in HARM:
                 yield Violation("3", f"more harm than static: {node.effect.value}", node)

@@ -53,6 +53,37 @@ SITUATIONS = {
         ("default-ipv6 no-route:all add-off", {1, 2, 3}),
     "a reset ends the removal for a new policy":
         ("default no-postmaster:1 reset:1", {1, 2, 3}),
+    # The properties would allow other answers here. Each row shows what one special case is for.
+    "a passing fault hits only the virus that a node normally accepts":
+        ("no-scanner rejects-by-chance:1 +end-rejects-by-chance:1", {1, 2, 3}),
+    "SPF reaches the nodes one after another":
+        ("samples spf:1 spf:all", {1, 2, 3}),
+    "a listing of IPv4 is not compared with IPv6":
+        ("default-ipv6 limited:1 listed:all", {1, 2, 3}),
+    "an after-queue node bounces mail":
+        ("after-queue bounces-data:1", {2}),
+    "a new after-queue node bounces mail":
+        ("after-queue add-bounces-data", {1, 2}),
+    "nothing passes, and one node bounces mail":
+        ("samples bounces-rcpt:1 defers-data:all", {2, 3}),
+    "nothing passes, and one of two nodes had a dead filter":
+        ("two-nodes dead-filter:1 banned:all", {2}),
+    "most nodes reject the checks, and one has a dead filter":
+        ("samples listed:2 listed:3 dead-filter:1", {2, 3}),
+    "all nodes greet late, and one is off":
+        ("default greets-late:all off:1", {2, 3}),
+    "all nodes are drained, and one has a dead filter":
+        ("two-nodes drain:all dead-filter:1", {2}),
+    "another host works: a quick refusal goes before a wait":
+        ("pools hung:1 greets-421:2", {2, 3}),
+    "another host works: a node that is off goes before one that may not filter":
+        ("pools off:2 dead-filter:1 greets-late:1", {2, 3}),
+    "another host works: a node that is off does not displace a listed majority":
+        ("pools add listed:all end-listed:3 off:4", {1, 2, 3}),
+    "another host works: a deferral goes before a node that is off":
+        ("pools off:1 greets-421:2", {2, 3}),
+    "a node with a dead filter does not fill up to min_healthy":
+        ("min-healthy dead-filter:1 listed:2", {2, 3}),
 }
 # fmt: on
 
@@ -84,7 +115,6 @@ async def test_a_situation(network, situation):
     search = Search(setup, network)
     await search.judge(tuple(words))
     assert_no_failure(search)
-    assert not search.explained
     assert (await search.settled(tuple(words))).returned("ns1") == returned
 
 

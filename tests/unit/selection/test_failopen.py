@@ -96,16 +96,16 @@ def test_an_answer_has_one_failing_address_while_another_host_is_healthy(v4, v6,
         ("k 2c", "", "2"),
         ("r r t", "", "3"),
         ("r r r", "", "123*"),
-        ("r K", "", "1"),
+        ("r K", "", "12*"),
         # Most nodes reject the checks alike, so the one that is switched off does not replace them.
         ("r r c", "", "12*"),
         ("r r c", "3", "12*"),
         ("s t c", "", "2"),
         ("s s c", "", "12*"),
-        # A node that takes no connection does no harm now, but may when it is back.
+        # A node that takes no connection does no harm, whatever it did before.
         ("r C", "", "2"),
         ("m C", "", "2"),
-        ("c C", "", "1"),
+        ("c C", "", "12*"),
         # Possible harm ranks between none and known harm.
         ("d c", "", "2"),
         ("m c", "", "2"),
