@@ -92,6 +92,15 @@ class Search:
             words = random_sequence(self.name, seed, length)
             for end in range(length):
                 await self.judge(words[: end + 1])
+        await self.shorten()
+
+    async def shorten(self):
+        """Leave events out of the failing sequences, for as long as they still fail."""
+        tried = set()
+        while words := next((each for each in self.failures.values() if each not in tried), None):
+            tried.add(words)
+            for index in range(len(words)):
+                await self.judge(words[:index] + words[index + 1 :])
 
     def report(self):
         """Return a command for each failure, the shortest first."""

@@ -2,9 +2,13 @@
 
 import asyncio
 import functools
+import subprocess
+import sys
+from pathlib import Path
 
 import pytest
 from support.stages.scheduler import VirtualLoop
+from support.waiting import DEADLINE_SECONDS
 
 from simulation.lookalikes import LOOKALIKES
 from simulation.network import Network
@@ -136,6 +140,27 @@ async def test_only_outages_that_the_cluster_confirms_count_as_flapping(network,
     cuts = [f"+{end}banned:1{at}" for at in servers * 2 for end in ("", "end-")]
     moment = await Search("default-cluster", network).soon_after(("repair", *cuts))
     assert [moment.returned(server) for server in moment.states] == [returned] * 3
+
+
+@in_virtual_time
+async def test_a_wrong_rule_is_reported_with_its_shortest_sequence(network, monkeypatch):
+    monkeypatch.setattr("rrdns.health.witnesses.is_witness", lambda *_: False)
+    search = Search("samples", network)
+    await search.judge(("off:2", "end-off:2", "bounces-data:1", "restart@ns1"))
+    await search.shorten()
+    assert search.report() == [
+        'make simulate ARGS="samples bounces-data:1"'
+        "  # property 2: returned beside a sound node: the mail bounces"
+    ]
+
+
+@pytest.mark.slow
+def test_the_command_replays_a_sequence():
+    command = [sys.executable, "-m", "simulation", "two-nodes", "dead-filter:1"]
+    output = subprocess.check_output(
+        command, cwd=Path(__file__).parents[1], text=True, timeout=DEADLINE_SECONDS
+    )
+    assert "through the real scheduler\n  ns1 returns [2]" in output
 
 
 @pytest.mark.parametrize("setup", SETUPS)
