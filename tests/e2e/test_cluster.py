@@ -284,7 +284,8 @@ def test_a_flapping_node_is_held_out_everywhere_but_not_by_one_member(tmp_path: 
         assert rrdns("-c", str(damping.path("ns2")), "node", "up", "server1").returncode == 0
         assert rrdns("-c", str(damping.path("ns2")), "node", "auto", "server1").returncode == 0
         damping.wait_until_all()
-        assert [one["flapping"] for one in entries("server2")] == [True, False, False]
+        # The others outvoted ns1, so not even ns1 counts these outages.
+        assert [one["flapping"] for one in entries("server2")] == [False, False, False]
 
 
 @pytest.mark.slow

@@ -137,7 +137,11 @@ def nothing_passes(world):
 
 def test_no_harm_is_done_while_another_host_works_unless_min_healthy_asks_for_it(worlds):
     for world in those(worlds, lambda world: world.other_works and world.having(*HARMFUL)):
-        if harmless := world.having("healthy", *HARMLESS):
+        harmless = world.having("healthy", *HARMLESS)
+        if 2 * len(world.having("rejects")) > len(world.host.members):
+            # The name server may be on a block list, so a dead node must not displace the others.
+            harmless -= world.having(*REFUSING)
+        if harmless:
             harmful = world.returned() & world.having(*HARMFUL)
             assert len(harmful) <= max(0, world.wanted[1] - len(harmless)), world
 

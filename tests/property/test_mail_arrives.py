@@ -135,12 +135,13 @@ def test_addresses_that_were_never_checked_do_not_silence_the_other_family(world
 @for_examples(worlds(), few=8, many=100)
 def test_a_sender_reaches_a_healthy_host_at_the_first_attempt(world):
     snapshot, wasted = world.snapshot(), 0
-    if len([host for host in HOSTS if world.healthy(host)]) < 2 and world.healthy(HOSTS[0]):
+    # A sender without IPv6 cannot move on to a host that works only over IPv6.
+    alternatives = {host for host in HOSTS if world.healthy(host) & world.addresses(host, 4)}
+    if len(alternatives) < 2 and world.healthy(HOSTS[0]):
         # No other host is healthy, so `min_healthy` may return all addresses.
         return
     for number, host in enumerate(HOSTS):
-        is_alone = not any(world.healthy(other) for other in HOSTS if other != host)
-        if is_alone:
+        if alternatives <= {host}:
             assert wasted < ATTEMPTS
             return
         failing = {one for one in world.addresses(host) if world.states[one] == Assessed.DOWN}

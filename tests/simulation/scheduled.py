@@ -31,15 +31,19 @@ class _Servers:
                 for node in world.nodes
                 for target in targets[node.number]
             }
-            scheduler = self.schedulers.get(server) or Scheduler(
-                concurrency=50, on_change=self._on_change, prober=self._network.probe,
-                clock=self._loop.time,
-            )  # fmt: skip
-            self.schedulers[server] = scheduler
+            scheduler = self.schedulers.get(server) or self._start(server)
             # A target that is taken away and given back starts its checks from the new state.
             unchanged = [each for each in index.targets if new[each.key] is old.get(each.key)]
             scheduler.set_targets(unchanged, new, index.used_by)
             scheduler.set_targets(index.targets, new, index.used_by)
+
+    def _start(self, server):
+        self.schedulers[server] = scheduler = Scheduler(
+            concurrency=50, on_change=self._on_change, prober=self._network.probe,
+            clock=self._loop.time,
+        )  # fmt: skip
+        scheduler._random.seed(server)
+        return scheduler
 
     def _on_change(self, _key, _state):
         moment = self.moment()

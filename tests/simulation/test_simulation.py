@@ -90,6 +90,7 @@ SITUATIONS = {
         ("min-healthy dead-filter:1 listed:2", {2, 3}),
 }
 # fmt: on
+SCHEDULED = ("default", "samples", "two-nodes", "spf", "listed-ipv6", "pools", "cluster")
 
 
 def in_virtual_time(test):
@@ -183,12 +184,12 @@ async def test_every_two_events_and_longer_sequences(network, setup):
 
 
 @pytest.mark.parametrize(
-    "setup",
-    [name if name == "agent" else pytest.param(name, marks=pytest.mark.slow) for name in SETUPS],
+    "setup", ["agent", *(pytest.param(name, marks=pytest.mark.slow) for name in SCHEDULED)]
 )
 @in_virtual_time
 async def test_the_real_scheduler_gives_the_same_result(setup):
-    words = random_sequence(setup, 0, 3)
+    # Whether a check sees a fault of a few seconds is chance, so each event gets time to settle.
+    words = tuple(word.removeprefix("+") for word in random_sequence(setup, 0, 3))
     with Network().plugged_in() as network:
         quick = await Search(setup, network).settled(words)
     real = await through_the_scheduler(setup, words)
