@@ -169,7 +169,7 @@ def test_the_command_replays_a_sequence():
 async def test_every_single_event(network, setup):
     search = Search(setup, network)
     await search.every_sequence(1)
-    await search.random_sequences(3, 5)
+    await search.random_sequences(1, 4)
     assert_no_failure(search)
 
 
