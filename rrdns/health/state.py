@@ -131,15 +131,14 @@ def step(
     state = replace(state, checks=checks, memory=result.memory or state.memory)
     if check.verdict is Verdict.UP and kind in state.owed:
         state = replace(state, must_pass=state.must_pass - {kind})
-    # Load and flap damping read the new verdict, and the final assessment includes what they find.
+    # Load and flap damping read the new verdict. They rarely change, and then it is assessed again.
     state = assessed(state, now, settings)
     if kind is CheckKind.FAST:
-        was_up = state.verdict is Verdict.UP
-        state = replace(
-            state,
-            certificates=_certificates(state.certificates, result, settings),
-            load=load.observe(state.load, result, now, was_up=was_up),
-        )
+        certificates = _certificates(state.certificates, result, settings)
+        observed = load.observe(state.load, result, now, was_up=state.verdict is Verdict.UP)
+        if (certificates, observed) != (state.certificates, state.load):
+            state = replace(state, certificates=certificates, load=observed)
+            state = assessed(state, now, settings)
     state = damped(state, result, now, settings)
     if not (before.is_drained or state.is_drained):
         return state
@@ -157,7 +156,7 @@ def damped(
         is_down, has_failed = state.verdict is Verdict.DOWN, result.reason in _FLAP_REASONS
         seen = Observation(is_down, has_failed, state.fast.failures > 0)
         flaps = damping.observe(state.flaps, seen, now, settings)
-    return assessed(replace(state, flaps=flaps), now, settings)
+    return state if flaps == state.flaps else assessed(replace(state, flaps=flaps), now, settings)
 
 
 def _through_drain(before: TargetState, state: TargetState, settings: ProbeSettings) -> TargetState:

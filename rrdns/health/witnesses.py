@@ -7,6 +7,7 @@ tells the two apart: it is another node that passes the same check at the same t
 Pure functions; `prober/transaction_check.py` sends the probes.
 """
 
+import math
 from collections.abc import Mapping
 from dataclasses import replace
 from typing import Final
@@ -27,6 +28,7 @@ from rrdns.model.targets import (
 # One target of each other node and address family, with its state.
 OtherNodes = Mapping[Target, TargetState]
 
+_SUCCESSORS: Final = 12
 _REJECTIONS: Final = (Caution.CONTROL_REJECTED, Caution.CONTROL_NEVER_ACCEPTED)
 
 
@@ -74,7 +76,9 @@ def likely_witnesses(
 ) -> list[Target]:
     """Return the nodes worth asking: those that passed last time, then those without a result.
 
-    Each suspect begins with its successor, so that no node gets the probes of all the others.
+    Each suspect asks its successors, so that no node gets the probes of all the others. Of these,
+    the one that passed most recently is the least likely to have broken too. The default check
+    keeps to their order, because fail2ban would count the refusals of several suspects together.
     """
     likely = [
         other
@@ -82,7 +86,10 @@ def likely_witnesses(
         if (is_witness(check.last, failure, state) if check.last else check.failure is None)
     ]
     likely.sort(key=lambda other: (other.address <= target.address, other.address))
-    return sorted(likely, key=lambda other: checks[other].last is None)
+    likely.sort(key=lambda other: checks[other].last is None)
+    if failure.phase == "rcpt":
+        return likely
+    return sorted(likely[:_SUCCESSORS], key=lambda other: -(checks[other].last_at or -math.inf))
 
 
 def without_witness(result: ProbeResult, check: CheckState, *, is_shared: bool) -> ProbeResult:

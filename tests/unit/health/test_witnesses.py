@@ -80,6 +80,15 @@ def test_a_suspect_asks_its_successors_first_and_no_node_that_failed():
     assert [each.address[-1] for each in asked] == ["5", "1", "2"]
 
 
+def test_with_test_messages_the_successor_that_passed_last_is_asked_first():
+    checks = {
+        Target(f"192.0.2.{n}", SETTINGS): CheckState(last=passed("control gtube"), last_at=n)
+        for n in range(11, 40)
+    }
+    asked = witnesses.likely_witnesses(Target("192.0.2.10", SETTINGS), STATE, checks, CONTROL)
+    assert [each.address[-2:] for each in asked[:3]] == ["22", "21", "20"]
+
+
 def test_a_node_that_a_witness_has_removed_does_not_excuse_another():
     warned = ProbeResult(Reason.OK, warning=CheckWarning(Caution.CONTROL_REJECTED, ""))
     assert list(map(witnesses.rejects_too, (warned, CONTROL, None))) == [True, False, False]
