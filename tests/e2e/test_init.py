@@ -74,7 +74,7 @@ class Deployment:
         zones = {"example.test.": PARENT_ZONE + "".join(f"{record}\n" for record in records)}
         self.parent.enter_context(nsd(self.space, directory, [PARENT], zones))
         dig = Dig(PARENT, prefix=self.space.command())
-        wait_until(lambda: "aa" in dig("example.test", "SOA").flags, 120, "the parent zone")
+        wait_until(lambda: "aa" in dig("example.test", "SOA", check=False).flags, 120, "the parent")
 
     def status(self):
         return json.loads(self.run("status", "--json").stdout)
