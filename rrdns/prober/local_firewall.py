@@ -58,6 +58,10 @@ _FAR_ONLY: Final = array(
 _ATTACH_FILTER: Final = 26
 
 
+class LocalRejectionError(OSError):
+    """This machine's firewall rejected a connection; unlike a drop, that can remove a node."""
+
+
 def is_held_back(sock: socket.socket) -> bool:
     """Return whether this machine dropped every SYN of a pending connection attempt.
 
@@ -88,8 +92,8 @@ def keep_errors(sock: socket.socket, *, keep: bool) -> None:
 def refusal(sock: socket.socket, number: int, peer: tuple[str, int]) -> OSError:
     """Return the exception for a connection attempt that failed with the errno `number`.
 
-    Its errno is ECOMM if this machine's firewall rejected the attempt. An ICMP error from another
-    machine always becomes EHOSTUNREACH, whatever `number` is.
+    It is a LocalRejectionError if this machine's firewall rejected the attempt. An ICMP error from
+    another machine always becomes EHOSTUNREACH, whatever `number` is.
     """
     error = OSError(number, os.strerror(number))
     if sys.platform != "linux":
@@ -99,10 +103,10 @@ def refusal(sock: socket.socket, number: int, peer: tuple[str, int]) -> OSError:
         sender = socket.inet_ntop(sock.family, queued_error[_SENDERS[sock.family]])
         is_vague = _ERROR.unpack_from(queued_error) in _NOBODY_THERE
         if is_local(sender) and (not is_vague or _is_refused_here(peer)):
-            return OSError(errno.ECOMM, _REFUSED_HERE)
+            return LocalRejectionError(errno.ECOMM, _REFUSED_HERE)
         return OSError(errno.EHOSTUNREACH, error.strerror)
     if number == errno.ECONNREFUSED and not is_local(peer[0]) and _is_refused_here(peer):
-        return OSError(errno.ECOMM, _REFUSED_HERE)
+        return LocalRejectionError(errno.ECOMM, _REFUSED_HERE)
     return error
 
 

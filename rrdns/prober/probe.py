@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Final, Literal, NamedTuple, Protocol
 
 from rrdns.model.targets import Check, ProbeResult, ProxyProtocol, Reason, Target, TlsSession
 from rrdns.prober.connection import Link
+from rrdns.prober.local_firewall import LocalRejectionError
 from rrdns.smtp.dialogue import (
     Dialogue,
     DialogueResult,
@@ -149,7 +150,7 @@ class _Probe:
         except TimeoutError:
             self._fail(Reason.TIMEOUT, f"timeout in {self._phase}")
         except OSError as error:
-            self._fail(reason_of(error), error.strerror or str(error), error.errno)
+            self._fail(reason_of(error), error.strerror or str(error), error)
         finally:
             self._link.close()
         assert self._result is not None  # noqa: S101 - every path above ends with a verdict
@@ -281,13 +282,12 @@ class _Probe:
         if self._on_verdict is not None:
             self._on_verdict(self._result)
 
-    def _fail(self, reason: Reason, detail: str, number: int | None = None) -> None:
+    def _fail(self, reason: Reason, detail: str, error: OSError | None = None) -> None:
         self._transcribe("*", detail)
         if self._result is None:
             # Keep the error text only for local errors, where it is the only clue to the cause.
             text = detail if reason is Reason.LOCAL else None
-            # `local_firewall.py` reports a rejection with this error number.
-            is_firewalled = number == errno.ECOMM
+            is_firewalled = isinstance(error, LocalRejectionError)
             self._judge(ProbeResult(reason, self._phase, None, text, is_firewalled=is_firewalled))
 
     def _transcribe(self, direction: Literal["<", ">", "*"], text: str) -> None:

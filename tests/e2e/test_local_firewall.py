@@ -25,11 +25,14 @@ async def main():
     asked = (word.rpartition(" ") for word in sys.argv[1:])
     targets = [Target(address, hasty if how else settings) for how, _, address in asked]
     results = await asyncio.gather(*(probe(target) for target in targets))
-    print(json.dumps([[result.reason, result.text] for result in results]))
+    print(json.dumps([[result.reason, result.text, result.is_firewalled] for result in results]))
 
 asyncio.run(main())
 """
-REFUSED_HERE = ["local", "this machine's own firewall refuses the packets"]
+REFUSED_HERE = ["local", "this machine's own firewall refuses the packets", True]
+DROPPED_HERE = ["local", "this machine's own firewall or queue drops the packets", False]
+TIMEOUT = ["timeout", None, False]
+UNREACHABLE = ["unreachable", None, False]
 
 
 def probed(inside: Namespace, *addresses: str) -> object:
@@ -59,16 +62,8 @@ add rule inet outgoing output ip6 daddr {FAR_IPV6} reject with icmpv6 admin-proh
         # A local drop is detected only at the kernel's first retransmission, after one second, so
         # a short check just times out, unless the machine holds it up for that long.
         hasty = f"{HASTY} {HELD_BACK}"
-        wait_until(lambda: probed(inside, hasty) == [["timeout", None]], 60, "a plain timeout")
-    why = "this machine's own firewall or queue drops the packets"
-    assert results == [
-        ["local", why],
-        ["timeout", None],
-        ["unreachable", None],
-        ["local", why],
-        REFUSED_HERE,
-        REFUSED_HERE,
-    ]
+        wait_until(lambda: probed(inside, hasty) == [TIMEOUT], 60, "a plain timeout")
+    assert results == [DROPPED_HERE, TIMEOUT, UNREACHABLE, DROPPED_HERE, REFUSED_HERE, REFUSED_HERE]
 
 
 def test_a_local_rejection_is_distinguished_from_the_nodes_own() -> None:
@@ -92,6 +87,6 @@ add rule inet outgoing output ip6 daddr fd27::4 reject with icmpv6 addr-unreacha
         )
         machines["server"].run("sysctl", "-q", "net.ipv4.neigh.wire.mcast_solicit=1000")
         results = probed(machines["server"], *node, "10.27.0.9")
-    of_a_family = [["unreachable", None], REFUSED_HERE, REFUSED_HERE]
+    of_a_family = [UNREACHABLE, REFUSED_HERE, REFUSED_HERE]
     # No host has the last address. The kernel is set to ask for it far beyond the check's timeout.
-    assert results == [*of_a_family, *of_a_family, ["timeout", None]]
+    assert results == [*of_a_family, *of_a_family, TIMEOUT]

@@ -6,6 +6,8 @@ fixed, all nodes are up again.
 """
 
 import socket
+import time
+from functools import partial
 from pathlib import Path
 
 from support.machines.netns import Namespace, namespace
@@ -92,13 +94,20 @@ def test_trouble_of_our_own_takes_no_node_out(tmp_path: Path) -> None:
         def all_are_up() -> bool:
             return {state for state, *_ in status().values()} == {"up"}
 
+        def all_were_checked_after(moment: float) -> bool:
+            return all(node["last"]["at"] > moment for node in control.status()["nodes"])
+
         wait_until(all_are_up, 20, "all are up")
         break_down(inside)
         wait_until(lambda: answered() == ALL - {SILENT}, 20, "the silent node leaves alone")
         want: dict[str, tuple[str, str, str | None]]
         want = {address: ("unknown", "local", why) for address, why in WHY.items()}
         want |= {SILENT: ("down", "timeout", None), GOOD: ("up", "ok", None)}
-        wait_until(lambda: status() == want, 90, f"verdicts age: {status()}")
+        wait_until(lambda: status() == want, 20, f"verdicts age: {status()}")
+        # A verdict can expire before `fall` results have come in, so see what further ones do.
+        for _ in range(2):
+            wait_until(partial(all_were_checked_after, time.time()), 20, "another round of checks")
+        assert status() == want
         assert answered() == ALL - {SILENT}
         mend(inside)
         wait_until(all_are_up, 20, "all are well again")
@@ -109,7 +118,7 @@ def test_trouble_of_our_own_takes_no_node_out(tmp_path: Path) -> None:
             holder.bind(("::", 40000))
             inside.run("sh", "-c", f"echo 40000 40000 > {PORTS}")
             want = dict.fromkeys(ALL, ("unknown", "local", "Cannot assign requested address"))
-            wait_until(lambda: status() == want, 90, f"verdicts age: {status()}")
+            wait_until(lambda: status() == want, 20, f"verdicts age: {status()}")
             assert answered() == ALL
         inside.run("sh", "-c", f"echo {before} > {PORTS}")
         wait_until(all_are_up, 20, "all are well again")
