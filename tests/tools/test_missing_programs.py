@@ -82,6 +82,8 @@ def outcomes(directory: Path, ci: str) -> dict[str, set[str]]:
     # Formatting the tracebacks and loading unused plugins would take most of the time.
     command += ["--tb=native", "--assert=plain", "-p", "anyio"]
     environment["PYTEST_DISABLE_PLUGIN_AUTOLOAD"] = "1"
+    # Otherwise pytest would delete the temporary files of earlier runs, which can take minutes.
+    command.append(f"--basetemp={directory}/temporary")
     subprocess.run(
         [*command, "--junitxml=junit.xml"],
         cwd=directory,
