@@ -7,12 +7,14 @@ import sys
 from support.stages.scheduler import VirtualLoop
 
 from rrdns.health.events import describe_result
-from simulation import lookalikes, properties, world
+from simulation import lookalikes, timed_properties, world
 from simulation.conditions import CONDITIONS
 from simulation.network import Network
-from simulation.scheduled import through_the_scheduler
-from simulation.search import Search
+from simulation.scheduled import SPACINGS, through_the_scheduler
+from simulation.search import Search, violations
 from simulation.setups import SETUPS
+
+_PAUSES_SECONDS = (4, 50, 150)
 
 
 def describe(moment):
@@ -27,7 +29,7 @@ def describe(moment):
                 notes += [f"warning={warning.caution}" for _, warning in state.warnings]
                 summary = " ".join([state.assessment.label, *notes])
                 yield f"    {target.address} {sorted(met)}: {summary}"
-    for violation in properties.violations(moment):
+    for violation in violations(moment):
         excuse = lookalikes.explanation(moment.world, violation) or "NOT EXPLAINED"
         place = f"property {violation.property}, node {violation.node.number}"
         yield f"  {place}: {violation.text} ({excuse})"
@@ -43,9 +45,16 @@ async def replay(name, words):
                 lines += describe(await search.settled(words[:count]))
         lines += ["after a further restart", *describe(await search.restarted(words))]
         await search.judge(words)
-    lines += ["through the real scheduler", *describe(await through_the_scheduler(name, words))]
-    sys.stdout.write("\n".join([*lines, *search.report(), ""]))
-    return bool(search.failures)
+    phases = await through_the_scheduler(name, words)
+    lines += ["through the real scheduler", *describe(phases[-1].moments[-1])]
+    failures = search.report()
+    for spacing in SPACINGS if len(SETUPS[name].servers) == 1 else ():
+        for seconds in _PAUSES_SECONDS:
+            phases = await through_the_scheduler(name, words, seconds, spacing)
+            how = f"checks {spacing}, {seconds} s after each event"
+            failures += [f"{how}: {each}" for each in timed_properties.violations(phases)]
+    sys.stdout.write("\n".join([*lines, *failures, ""]))
+    return bool(failures)
 
 
 if __name__ == "__main__":

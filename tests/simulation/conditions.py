@@ -1,10 +1,12 @@
 """What can be true of a node: faults, habits, and trouble that only the health checks meet."""
 
 from enum import Enum
+from functools import cache
 from typing import NamedTuple
 
 # The steps at which a node replies. A message is ordinary mail (the control), spam or a virus.
-MESSAGES = ("control", "gtube", "eicar")
+SAMPLES = ("gtube", "eicar")
+MESSAGES = ("control", *SAMPLES)
 WORKING = {
     "connect": "accepted",
     "greeting": "220 filter.example.com ESMTP",
@@ -41,12 +43,14 @@ class Condition(NamedTuple):
     - `replies` replace those of a working node, by step.
     - `needs` is the kind of setup in which the search tries it, or "" for all.
     - `family` restricts it to IPv4 or IPv6.
+    - `seconds` is how much longer each transaction takes.
     """
 
     effect: Effect
     replies: dict
     needs: str = ""
     family: str = ""
+    seconds: float = 0.0
 
 
 def _each_message(reply):
@@ -69,6 +73,7 @@ CONDITIONS = {
     "listed": Condition(Effect.CHECKS_ONLY, {"rcpt": "554 5.7.1 Client blocked"}, family="ipv4"),
     "bounces-rcpt": Condition(Effect.BOUNCES, {"rcpt": "554 5.7.1 Client blocked"}),
     "defers-rcpt": Condition(Effect.DELAYS, {"rcpt": "451 4.3.0 Lookup failure"}, "default"),
+    "defers-450": Condition(Effect.DELAYS, {"rcpt": "450 4.7.1 Client host rejected"}, "default"),
     "no-postmaster": Condition(Effect.NONE, {"rcpt": "550 5.1.1 User unknown"}, "default"),
     "greylisted": Condition(Effect.CHECKS_ONLY, {"rcpt": "450 4.2.0 Greylisted"}),
     "slow-rcpt": Condition(Effect.NONE, {"rcpt": SLOW}, "default"),
@@ -80,6 +85,7 @@ CONDITIONS = {
     "after-queue": Condition(Effect.NONE, _each_message(QUEUED), "only by name"),
     "no-scanner": Condition(Effect.NONE, {"eicar": QUEUED}, "only by name"),
     "dead-scanner": Condition(Effect.UNFILTERED, {"eicar": QUEUED}, "scanner"),
+    "scanner-loads": Condition(Effect.UNFILTERED, {"eicar": QUEUED}, "only by name", seconds=3.0),
     "agent-blocked": Condition(Effect.CHECKS_ONLY, {"agent": REFUSED}, "agent"),
     "agent-drain": Condition(Effect.NONE, {"agent": "drain # maintenance"}, "agent"),
     "stuck-queue": Condition(Effect.KEEPS, {"agent": "down # mail waits for 10 minutes"}, "agent"),
@@ -98,6 +104,28 @@ def replies_of(names):
     return replies
 
 
+class Seen(NamedTuple):
+    """The steps that are compared among nodes, as far as the transaction check reaches them."""
+
+    passed: frozenset = frozenset()
+    failed: frozenset = frozenset()
+
+
+@cache
+def seen(names, has_samples):
+    """Return what the transaction check sees of a node with these conditions."""
+    replies, first = replies_of(names), "control" if has_samples else "rcpt"
+    earlier = list(WORKING)[: list(WORKING).index(first)]
+    if any(replies[step] != WORKING[step] for step in earlier):
+        return Seen()
+    if replies[first] != WORKING[first]:
+        return Seen(failed=frozenset({first})) if replies[first].startswith("5") else Seen()
+    samples = frozenset(SAMPLES if has_samples else ())
+    accepted = frozenset(name for name in samples if replies[name] == QUEUED)
+    return Seen(samples - accepted | {first}, accepted)
+
+
+@cache
 def effect_of(names):
     """Return what a node with these conditions does to real mail; NONE if it works."""
     effects = (condition.effect for name, condition in CONDITIONS.items() if name in names)

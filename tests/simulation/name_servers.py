@@ -40,13 +40,26 @@ class Moment:
     """
 
     def __init__(self, world, now, states, outages):
-        self.world, self.now = world, now
+        self.world, self.now, self._headlines = world, now, {}
         self.states = {server: dict(states.get(server, {})) for server in world.setup.servers}
         self.outages = {server: dict(outages.get(server, {})) for server in world.setup.servers}
 
     def targets(self, server):
         """Return the targets of each node, by its number."""
         return configuration(self.world.setup, len(self.world.nodes), server)[2]
+
+    def state(self, server, node):
+        """Return the state of a node's first address."""
+        return self.states[server][self.targets(server)[node.number][0].key]
+
+    def world_after(self, event):
+        admitted = [
+            node.number
+            for node in self.world.nodes
+            for server in self.states
+            if node.is_new and self.state(server, node).assessment.counts_as_healthy
+        ]
+        return self.world.admitting(admitted).after(event)
 
     def own(self, server):
         return {key: state.assessment for key, state in self.states[server].items()}
@@ -81,14 +94,28 @@ class Moment:
         return {n for host in self.answers[server][family] for answer in host for n in answer}
 
     def headline(self, server):
+        if server not in self._headlines:
+            view = self._view(server)
+            self._headlines[server] = headline(status(view), view.unix_now)
+        return self._headlines[server]
+
+    def reported_refusals(self, server):
+        """Yield the address, the reply code and the time of each refusal in the status."""
+        view = self._view(server)
+        for entry in status(view)["nodes"]:
+            for check in entry["checks"].values():
+                for result in filter(None, (check["last"], check["failure"])):
+                    if (result["code"] or 0) >= 400:
+                        yield entry["address"], result["code"], result["at"] - view.unix(0.0)
+
+    def _view(self, server):
         config = configuration(self.world.setup, len(self.world.nodes))[0]
         snapshot = self._snapshot(server)[0]
         view = make_view(
             config=config, snapshot=snapshot, overrides=snapshot.overrides,
             saved_overrides=snapshot.overrides, monotonic_now=self.now,
         )  # fmt: skip
-        view = replace(view, states=self.states[server], assessments=snapshot.assessments)
-        return headline(status(view), view.unix_now)
+        return replace(view, states=self.states[server], assessments=snapshot.assessments)
 
 
 @cache
@@ -117,6 +144,8 @@ def state_after(event, server, node, target, state, now):
         state = health.new_state(settings, now, is_pending=event.name.startswith("add"))
     elif event.name == "restart" and is_ours:
         state = _restarted(target, state, now)
+    elif event.name == "upgrade" and is_ours:
+        state = _restarted(target, state, now, targets=[])
     elif event.name == "reset" and event.concerns(node):
         state = health.reset(state, now, settings)
     override = Verdict.DOWN if node.is_drained else None
@@ -125,12 +154,12 @@ def state_after(event, server, node, target, state, now):
     )
 
 
-def _restarted(target, state, now):
+def _restarted(target, state, now, **replaced):
     disk, file = [], verdicts.VerdictFile(Path())
     with patch.multiple(
         verdicts,
         write_json=lambda _, document: disk.append(json.dumps(document)),
-        restored=lambda _, make: make(json.loads(disk[0])),
+        restored=lambda _, make: make(json.loads(disk[0]) | replaced),
     ):
         file.save({target.key: state}, now, now)
         restored = file.restore(now, now)
@@ -150,7 +179,7 @@ class Simulator:
 
     def happen(self, before, event):
         """Return the moment just after an event."""
-        moment = Moment(before.world.after(event), before.now, before.states, before.outages)
+        moment = Moment(before.world_after(event), before.now, before.states, before.outages)
         for server, states in moment.states.items():
             for node in moment.world.nodes:
                 for target in moment.targets(server)[node.number]:

@@ -10,19 +10,23 @@ from rrdns.model.targets import Caution, CheckWarning, ProbeResult, ProbeSetting
 from rrdns.prober import scheduler, transaction_check
 from rrdns.prober.agent_check import parse_reply
 from rrdns.smtp.dialogue import Dialogue, DialogueResult, Send
-from simulation.conditions import NO_ROUTE, REFUSED, SILENT, SLOW, WORKING, replies_of
+from simulation.conditions import CONDITIONS, NO_ROUTE, REFUSED, SILENT, SLOW, WORKING, replies_of
 
 # Longer than the checks' timeouts. Real senders wait for minutes.
 _DELAYS = {SLOW: 17.0, SILENT: float("inf")}
 _CONNECT_ERRORS = {REFUSED: Reason.UNREACHABLE, NO_ROUTE: Reason.LOCAL}
 _replies_of = cache(replies_of)
+TRANSACTION_SECONDS = 0.2
 
 
 class Network:
-    """The nodes of `world`, as the probes meet them; with `takes_time`, a probe waits."""
+    """The nodes of `world`, as the probes meet them.
+
+    With `takes_time`, a probe waits, and `replies` gets its time, its target and its result.
+    """
 
     def __init__(self, *, takes_time=False):
-        self.world = None
+        self.world, self.replies = None, []
         self._takes_time = takes_time
         self._send = transaction_check._send
         self._sent = {}
@@ -37,7 +41,7 @@ class Network:
             yield self
 
     def conditions(self, target):
-        node = self.world.nodes[int(target.address[-1]) - 1]
+        node = self.world.node_at(target.address)
         return node.met_by(target.settings.helo.partition(".")[0], target.family)
 
     async def probe(self, target, *, on_verdict=None, new_dialogue=None, **_):
@@ -47,7 +51,10 @@ class Network:
         else:
             result = _fast_check(conditions)
         if self._takes_time:
-            await asyncio.sleep(0.001 + sum(result.seconds.values()))
+            self.replies.append((asyncio.get_running_loop().time(), target, result))
+            delay = sum(CONDITIONS[name].seconds for name in conditions)
+            least = TRANSACTION_SECONDS + delay if new_dialogue else 0.001
+            await asyncio.sleep(max(least, sum(result.seconds.values())))
         if on_verdict:
             on_verdict(result)
         return result

@@ -24,7 +24,7 @@ class Violation(NamedTuple):
     is_avoidable: bool = False
 
 
-def _is_sound(world, node, family="ipv4"):
+def is_sound(world, node, family="ipv4"):
     """Return whether a node works and nothing disturbs its checks, but for a cluster's minority."""
     disturbed = [node.disturbs(each, family) for each in world.setup.servers]
     # The others outvote a disturbed server only if they can judge the same step.
@@ -43,7 +43,7 @@ def working_nodes_are_in_dns(moment, server):
         returned = moment.returned(server, family)
         lowest = min((tier_of(world.setup, number) for number in returned), default=9)
         for node in world.nodes:
-            is_due = _is_sound(world, node, family) and tier_of(world.setup, node.number) <= lowest
+            is_due = is_sound(world, node, family) and tier_of(world.setup, node.number) <= lowest
             if is_due and node.number not in returned:
                 yield Violation("1", f"a working node is not in DNS ({family})", node)
 
@@ -55,7 +55,7 @@ def harmful_nodes_are_out(moment, server):
         if node.effect in HARM and node.number in moment.returned(server, family):
             pool = pool_of(world.setup, node.number)
             beside = [each for each in world.nodes if pool_of(world.setup, each.number) == pool]
-            if any(_is_sound(world, each, family) for each in beside):
+            if any(is_sound(world, each, family) for each in beside):
                 yield Violation("2", f"returned beside a sound node: {node.effect.value}", node)
 
 
@@ -142,9 +142,3 @@ PROPERTIES = (
     the_status_is_true,
     blind_members_outvote_nobody,
 )
-
-
-def violations(moment):
-    return {
-        each for server in moment.states for find in PROPERTIES for each in find(moment, server)
-    }

@@ -2,7 +2,7 @@
 
 import random
 
-from simulation import lookalikes, properties
+from simulation import fleet_properties, lookalikes, properties
 from simulation.name_servers import QUICK_SECONDS, SETTLE_SECONDS, Moment, Simulator
 from simulation.setups import SETUPS
 from simulation.world import Event, World
@@ -10,6 +10,12 @@ from simulation.world import Event, World
 _START, _RESTART = Event.of("rebuild"), Event.of("restart@ns1")
 _RESTART_SECONDS = 60.0
 _ENDINGS = ("end-", "undrain", "restart", "reset", "repair")
+
+
+def violations(moment):
+    """Return what is wrong in a world that has settled."""
+    finders = (*properties.PROPERTIES, *fleet_properties.PROPERTIES)
+    return {each for server in moment.states for find in finders for each in find(moment, server)}
 
 
 class Search:
@@ -58,11 +64,11 @@ class Search:
     async def judge(self, words):
         """Judge a sequence, the same with a restart, and the same after all has been repaired."""
         moment = await self.settled(words)
-        self._note(words, moment, properties.violations(moment))
+        self._note(words, moment, violations(moment))
         restarted = await self.restarted(words)
         self._note(words, moment, properties.a_restart_changes_nothing(moment, restarted))
         repaired = await self.settled((*words, "repair"))
-        self._note((*words, "repair"), repaired, properties.violations(repaired))
+        self._note((*words, "repair"), repaired, violations(repaired))
         for known in (self._fresh, self._settled):
             known.pop((*words, "repair"), None)
 

@@ -18,11 +18,13 @@ SAMPLES = {
 class Setup(NamedTuple):
     """One row of the table.
 
-    - `has` names its features: "default" or "samples" for the transaction check, "scanner", "agent"
-      and "ipv6". The search tries the conditions that need these.
-    - `at_first` are conditions of all nodes from before rrdns starts.
+    - `has` names its features: "default" or "samples" for the transaction check, "scanner",
+      "agent", "ipv6" and "two-addresses". The search tries the conditions that need these.
+    - `at_first` are conditions from before rrdns starts: of all nodes, or as in `spf:2-12`.
     - `tiers` has the tier of each node. An added node has tier 1.
     - `pools` says whether the last node serves mx2 alone. Otherwise all nodes serve mx1 and mx2.
+      With the feature "fallback", it is a balancer, and mx2 falls back to mx1.
+    - `tries` makes it a fleet: the search tries only these conditions, and on groups of nodes.
     """
 
     has: str
@@ -31,10 +33,22 @@ class Setup(NamedTuple):
     pools: bool = False
     min_healthy: int = 1
     servers: tuple = ("ns1",)
+    tries: str = ""
+
+
+def _fleet(has, at_first, tries, **more):
+    return Setup(has, at_first, tiers=(1,) * 12, tries=f"off {tries}", **more)
 
 
 CLUSTER = ("ns1", "ns2", "ns3")
-SETUPS = {
+FLEETS = {
+    "fleet": _fleet("samples scanner", "", "hung bounces-data dead-scanner"),
+    "fleet-default": _fleet("default", "", "defers bounces-rcpt defers-450"),
+    "fleet-spf": _fleet("samples scanner", "spf", "spf dead-filter"),
+    "fleet-one-lenient": _fleet("samples scanner", "spf:2-12", "spf"),
+    "fleet-after-queue": _fleet("samples", "after-queue", "after-queue", min_healthy=6),
+}
+SEARCHED = {
     "default": Setup("default"),
     "default-ipv6": Setup("default ipv6"),
     "default-exim": Setup("default", at_first="no-postmaster"),
@@ -50,6 +64,11 @@ SETUPS = {
     "pools": Setup("samples scanner", pools=True),
     "min-healthy": Setup("samples scanner", min_healthy=2),
     "cluster": Setup("samples", at_first="no-scanner", servers=CLUSTER, tiers=(1, 1)),
+    **FLEETS,
+}
+SETUPS = SEARCHED | {
+    "two-addresses": Setup("default two-addresses"),
+    "balancer": Setup("samples scanner fallback", pools=True),
 }
 
 
@@ -57,9 +76,11 @@ SETUPS = {
 def configuration(setup, count, server="ns1"):
     """Return a server's configuration for `count` nodes, its index, and each node's targets."""
     has = setup.has.split()
+    prefixes = ["192.0.2."]
+    prefixes += ["2001:db8::"] * ("ipv6" in has) + ["203.0.113."] * ("two-addresses" in has)
     nodes = {
         f"n{number}": {
-            "primary": [f"192.0.2.{number}", f"2001:db8::{number}"][: 1 + ("ipv6" in has)],
+            "primary": [f"{prefix}{number}" for prefix in prefixes],
             "tier": tier_of(setup, number),
             "pool": pool_of(setup, number),
         }
@@ -73,6 +94,7 @@ def configuration(setup, count, server="ns1"):
         host: {"role": "primary", "pool": pool, "min_healthy": setup.min_healthy}
         for host, pool in (("mx1", "a"), ("mx2", "b" if setup.pools else "a"))
     }
+    hosts["mx2"] |= {"fallback": "mx1"} if "fallback" in has else {}
     zone = {"nameservers": {"ns1": "198.51.100.53"}, "hosts": hosts}
     config = configure(
         json.dumps({"health": health, "nodes": nodes, "zones": {"example.com": zone}})

@@ -14,7 +14,7 @@ from simulation.lookalikes import LOOKALIKES
 from simulation.network import Network
 from simulation.scheduled import through_the_scheduler
 from simulation.search import Search, random_sequence
-from simulation.setups import SETUPS
+from simulation.setups import SEARCHED
 
 # situation -> the setup and its events, and the nodes whose IPv4 addresses are returned in the end
 # fmt: off
@@ -90,7 +90,7 @@ SITUATIONS = {
         ("min-healthy dead-filter:1 listed:2", {2, 3}),
 }
 # fmt: on
-SCHEDULED = ("default", "samples", "two-nodes", "spf", "listed-ipv6", "pools", "cluster")
+SCHEDULED = ("default", "agent", "samples", "two-nodes", "spf", "listed-ipv6", "pools", "cluster")
 
 
 def in_virtual_time(test):
@@ -144,6 +144,14 @@ async def test_only_outages_that_the_cluster_confirms_count_as_flapping(network,
 
 
 @in_virtual_time
+async def test_a_flapping_balancer_is_held_out_while_its_fallback_works(network):
+    flaps = ["+off:3", "+end-off:3"]
+    search = Search("balancer", network)
+    assert (await search.soon_after(("repair", *flaps))).returned("ns1") == {1, 2, 3}
+    assert (await search.soon_after(("repair", *flaps * 2))).returned("ns1") == {1, 2}
+
+
+@in_virtual_time
 async def test_a_wrong_rule_is_reported_with_its_shortest_sequence(network, monkeypatch):
     monkeypatch.setattr("rrdns.health.witnesses.is_witness", lambda *_: False)
     search = Search("samples", network)
@@ -164,7 +172,7 @@ def test_the_command_replays_a_sequence():
     assert "through the real scheduler\n  ns1 returns [2]" in output
 
 
-@pytest.mark.parametrize("setup", SETUPS)
+@pytest.mark.parametrize("setup", SEARCHED)
 @in_virtual_time
 async def test_every_single_event(network, setup):
     search = Search(setup, network)
@@ -174,7 +182,7 @@ async def test_every_single_event(network, setup):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("setup", SETUPS)
+@pytest.mark.parametrize("setup", SEARCHED)
 @in_virtual_time
 async def test_every_two_events_and_longer_sequences(network, setup):
     search = Search(setup, network)
@@ -183,16 +191,15 @@ async def test_every_two_events_and_longer_sequences(network, setup):
     assert_no_failure(search)
 
 
-@pytest.mark.parametrize(
-    "setup", ["agent", *(pytest.param(name, marks=pytest.mark.slow) for name in SCHEDULED)]
-)
+@pytest.mark.slow
+@pytest.mark.parametrize("setup", SCHEDULED)
 @in_virtual_time
 async def test_the_real_scheduler_gives_the_same_result(setup):
     # Whether a check sees a fault of a few seconds is chance, so each event gets time to settle.
     words = tuple(word.removeprefix("+") for word in random_sequence(setup, 0, 3))
     with Network().plugged_in() as network:
         quick = await Search(setup, network).settled(words)
-    real = await through_the_scheduler(setup, words)
+    real = (await through_the_scheduler(setup, words))[-1].moments[-1]
     assert real.answers == quick.answers, words
     for server in quick.states:
         assert real.headline(server).level is quick.headline(server).level, words
