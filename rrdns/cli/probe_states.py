@@ -3,6 +3,7 @@
 import os
 import time
 from collections.abc import Collection
+from dataclasses import replace
 from pathlib import Path
 
 from rrdns.health.check_state import CheckState
@@ -46,19 +47,27 @@ def first_states(
         file = None if state_directory is None else VerdictFile(Path(state_directory))
         saved = file.restore(now, time.time()) if file and os.access(file.path, os.R_OK) else {}
         by_key = carried_over(saved, targets, now, is_reload=False)
-        return {each: configured(by_key[each.key], each.settings, now) for each in targets}
+        return {each: _without_refusals(by_key[each.key]) for each in targets}
     states = {target: new_state(target.settings, now, is_pending=True) for target in targets}
     for target, entry in server_entries(targets, status).items():
         states[target] = configured(_state(entry, now), target.settings, now)
     return states
 
 
+def _without_refusals(state: TargetState) -> TargetState:
+    """Return a state in which the postmaster is asked for, however often it has been refused."""
+    return replace(state, memory=state.memory._replace(postmaster_refused_at=()))
+
+
 def _state(entry: NodeEntry, now: float) -> TargetState:
     refused, accepted = frozenset(entry["refused_samples"]), entry["accepted_before"]
     has_control, has_postmaster = CONTROL in accepted, "postmaster" in accepted
+    transaction = entry["checks"].get(CheckKind.TRANSACTION)
+    failure = transaction["failure"] if transaction else None
+    was_sent_control = has_control or refused or (failure and failure["phase"] == "message")
     memory = Memory(
         refused=refused,
-        control=has_control if has_control or refused else None,
+        control=has_control if was_sent_control else None,
         null_sender=has_postmaster,
         postmaster=has_postmaster,
     )
@@ -73,7 +82,7 @@ def _state(entry: NodeEntry, now: float) -> TargetState:
     }
     owed = frozenset(kind for kind in CheckKind if kind in entry["owed"])
     assessment = Assessment(is_pending=bool(entry["pending"]))
-    return TargetState(now, assessment, checks, memory=memory, must_pass=owed)
+    return TargetState(now, assessment, checks, memory=memory, must_pass=owed, is_new=entry["new"])
 
 
 def _result(sent: ResultEntry | None, entry: NodeEntry) -> ProbeResult | None:

@@ -80,6 +80,7 @@ class CheckState:
     - `successes` and `failures` count consecutive results. One of them is always 0.
     - `failure` is the result that holds the check down. It is None for any other verdict, and may
       be None after a restart. Another kind of failure does not replace that of a dead filter.
+      `failed_at` is its time.
     - `last` is the latest result, even if it could not tell. `last_at` is its time.
     - `renewed_at` is the time of the latest success or failure; None after the verdict has expired.
     """
@@ -92,6 +93,7 @@ class CheckState:
     last_at: float | None = None
     renewed_at: float | None = None
     slowdown: Slowdown | None = None
+    failed_at: float | None = None
 
     @property
     def is_confirming(self) -> bool:
@@ -135,7 +137,8 @@ def after_result(check: CheckState, result: ProbeResult, now: float, rules: Rule
         elif has_passed:
             check = replace(check, renewed_at=now)
         elif _is_unfiltered(result) or not _is_unfiltered(check.failure):
-            check = replace(check, failure=result, renewed_at=now)
+            failed_at = result.started_at if result.is_repeated else now
+            check = replace(check, failure=result, failed_at=failed_at, renewed_at=now)
     elif check.failure is not None and _disproves(result, check.failure):
         check = UNCHECKED
     elif not rules.keeps_verdict:
@@ -195,7 +198,7 @@ def pace_seconds(check: CheckState, rules: Rules, *, must_pass: bool) -> float:
     """
     if check.last is not None and check.last.reason is Reason.RATE_LIMITED:
         return slowed_seconds(rules.interval_seconds, check.slowdown)
-    if check.is_confirming:
+    if check.is_confirming and check.successes < rules.rise:
         return rules.fall_seconds if check.verdict is Verdict.UP else rules.rise_seconds
     is_out = must_pass or check.verdict is Verdict.DOWN
     return slowed_seconds(rules.retry_seconds if is_out else rules.interval_seconds, check.slowdown)

@@ -18,36 +18,48 @@ from rrdns.model.targets import (
     TransactionSettings,
 )
 
-# By default, fail2ban bans a client after five refusals within ten minutes. So a node that refuses
-# the postmaster is asked at most four times in that time, over all its addresses.
-_PAUSE_SECONDS: Final = 600.0
+# By default, fail2ban bans a client after five refusals within ten minutes. So a node gets at most
+# four in that time, shared among its addresses. The pauses normally leave one for `rrdns probe`.
+_MOST_REFUSALS: Final = 4
+_FIND_SECONDS: Final = 600.0
 _PAUSE_SECONDS_PER_ADDRESS: Final = 300.0
+# A deferral often ends by itself, and keeps the node out of DNS until it is asked again.
+_DEFERRAL_PAUSE_SECONDS: Final = 150.0
 # A node with a single address gets this many tries an hour without the pause.
 _QUICK_TRIES: Final = 3
 _HOUR_SECONDS: Final = 3600.0
+# fail2ban's filter for Postfix counts these, but not the 421, 451 and 452 of a server in trouble.
+_COUNTED_DEFERRALS: Final = (450, 454)
 
 
-def asks_for_postmaster(memory: Memory, check: CheckState, now: float) -> bool:
-    """Return whether the check goes on to RCPT TO:<postmaster> this time.
+def _counts_for_ban(result: ProbeResult) -> bool:
+    """Return whether fail2ban may count the reply that ended a transaction."""
+    return (result.code or 0) >= 500 or (
+        result.phase == "rcpt" and result.code in _COUNTED_DEFERRALS
+    )
 
-    A pause does not delay the confirmation of a failure, nor the return from another failure.
+
+def asks_for_postmaster(memory: Memory, check: CheckState, now: float, addresses: int) -> bool:
+    """Return whether the check goes on to RCPT TO this time; the node has so many `addresses`.
+
+    Within fail2ban's limit, a pause delays neither the confirmation of a failure nor the return
+    from another failure.
     """
-    has_other_failure = check.failure is not None and not check.failure.is_rejection
+    refusals = sum(now - at <= _FIND_SECONDS for at in memory.postmaster_refused_at)
+    if refusals >= max(1, _MOST_REFUSALS // addresses):
+        return False
+    has_other_failure = check.failure is not None and not _counts_for_ban(check.failure)
     is_urgent = memory.postmaster and (check.failures == 1 or has_other_failure)
     return is_urgent or now >= memory.postmaster_paused_until
 
 
-def judge_sender(
-    reply: ProbeResult, settings: TransactionSettings, memory: Memory, check: CheckState
-) -> ProbeResult:
+def judge_sender(reply: ProbeResult, settings: TransactionSettings, memory: Memory) -> ProbeResult:
     """Return the result of a check that ended before RCPT TO, whose last reply stands."""
     if reply.ok:
-        standing = check.last if check.failures else check.failure
-        if standing is not None and standing.is_rejection and not check.successes:
-            return replace(standing, memory=None)
-        warning = memory.postmaster_warning
-        by_memory = warning is not None and warning.caution is Caution.CONTROL_REJECTED
-        return replace(reply, tested=TO_MAIL, warning=warning, by_memory=by_memory)
+        refusal = memory.postmaster_refusal
+        if refusal is None or _is_policy(refusal, memory):
+            return replace(reply, tested=TO_MAIL)
+        return _judge_refusal(replace(refusal, is_repeated=True), settings, memory)
     result = judge_reply(reply, settings)
     if reply.reason is Reason.REJECTED and reply.phase == "mail" and memory.null_sender:
         # A node that bounces all mail looks like one that has begun to refuse the null sender.
@@ -65,45 +77,65 @@ def judge_postmaster(
     """Return the result of a check that reached RCPT TO; the node has this many `addresses`."""
     memory = memory._replace(null_sender=True)
     if reply.ok:
-        memory = memory._replace(
-            postmaster=True, postmaster_warning=None, postmaster_paused_until=float("-inf")
-        )
+        memory = memory.unpaused()._replace(postmaster=True, postmaster_refusal=None)
         return replace(reply, tested=TO_RCPT, memory=memory)
+    if _is_trouble(reply, memory) and not _counts_for_ban(reply):
+        return _judge_refusal(reply, settings, memory.unpaused())
+    return _judge_refusal(reply, settings, _paused(memory, reply, now, addresses))
+
+
+def _is_trouble(reply: ProbeResult, memory: Memory) -> bool:
+    """Return whether a reply to RCPT TO means the same as it would at any other step."""
     has_failed = reply.reason is Reason.BUSY and memory.postmaster
-    if has_failed or reply.reason in (Reason.TIMEOUT, Reason.RATE_LIMITED):
-        return replace(judge_reply(reply, settings), memory=memory)
-    warning = _warning(reply, memory)
-    memory = _paused(memory._replace(postmaster_warning=warning), now, addresses)
+    return has_failed or reply.reason in (Reason.TIMEOUT, Reason.RATE_LIMITED)
+
+
+def _is_policy(reply: ProbeResult, memory: Memory) -> bool:
+    # Exim, OpenSMTPD and Haraka reject this recipient as they are shipped.
+    return reply.reason is Reason.REJECTED and not memory.postmaster
+
+
+def _judge_refusal(
+    reply: ProbeResult, settings: TransactionSettings, memory: Memory
+) -> ProbeResult:
+    reply = replace(reply, memory=memory)
+    if _is_trouble(reply, memory):
+        return judge_reply(reply, settings)
     passed = replace(reply, reason=Reason.OK, phase=None, tested=TO_MAIL)
-    passed = replace(passed, warning=warning, memory=memory)
-    if reply.reason is Reason.REJECTED and memory.postmaster:
-        failure = replace(reply, reason=Reason.REFUSES_MAIL, memory=memory, by_memory=True)
-        return replace(passed, suspected=failure, by_memory=True)
-    return passed
+    if _is_policy(reply, memory):
+        return passed
+    passed = replace(passed, warning=_warning(reply))
+    if reply.reason is not Reason.REJECTED:
+        return passed
+    failure = replace(reply, reason=Reason.REFUSES_MAIL, by_memory=True)
+    return replace(passed, suspected=failure, by_memory=True)
 
 
-def _warning(reply: ProbeResult, memory: Memory) -> CheckWarning | None:
+def _warning(reply: ProbeResult) -> CheckWarning:
     answer = f"{reply.code} {reply.text}" if reply.code else "no valid reply"
     if reply.reason is not Reason.REJECTED:
         caution = Caution.GREYLISTED if reply.reason is Reason.GREYLISTED else Caution.INCONCLUSIVE
         text = f"RCPT TO:<postmaster> got {answer}; if real mail arrives, set a test `recipient`"
         return CheckWarning(caution, text)
-    if not memory.postmaster:
-        # Exim, OpenSMTPD and Haraka reject this recipient as they are shipped.
-        return None
     text = (
-        f"has begun to reject RCPT TO:<postmaster> ({answer}), and no other node accepts it: make"
-        " sure that real mail arrives, and that this server is on no block list"
+        f"has begun to reject RCPT TO:<postmaster> ({answer}): make sure that real mail arrives,"
+        " and that this server is on no block list"
     )
     return CheckWarning(Caution.CONTROL_REJECTED, text)
 
 
-def _paused(memory: Memory, now: float, addresses: int) -> Memory:
+def _paused(memory: Memory, reply: ProbeResult, now: float, addresses: int) -> Memory:
     """Return the memory after one more refusal of the postmaster."""
     recent = [at for at in memory.postmaster_refused_at if now - at < _HOUR_SECONDS]
-    refused_at = (*recent, now)[-_QUICK_TRIES:]
-    is_policy = memory.postmaster_warning is None
-    pause = max(_PAUSE_SECONDS, addresses * _PAUSE_SECONDS_PER_ADDRESS)
-    if addresses == 1 and len(refused_at) < _QUICK_TRIES and not is_policy:
+    refused_at = (*recent, now)[-_MOST_REFUSALS:]
+    if addresses == 1 and len(refused_at) < _QUICK_TRIES and not _is_policy(reply, memory):
         pause = 0.0
-    return memory._replace(postmaster_refused_at=refused_at, postmaster_paused_until=now + pause)
+    elif _is_trouble(reply, memory):
+        pause = addresses * _DEFERRAL_PAUSE_SECONDS
+    else:
+        pause = max(_FIND_SECONDS, addresses * _PAUSE_SECONDS_PER_ADDRESS)
+    return memory._replace(
+        postmaster_refusal=replace(reply, started_at=now),
+        postmaster_refused_at=refused_at,
+        postmaster_paused_until=now + pause,
+    )

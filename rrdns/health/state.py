@@ -6,7 +6,8 @@ package `prober/` produces the results, and `selection/` decides what an assessm
 
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field, replace
-from typing import Final
+from types import MappingProxyType
+from typing import Final, NamedTuple
 
 from rrdns.health import damping, load
 from rrdns.health.assess import Checks, assess
@@ -43,6 +44,16 @@ _RATE_LIMIT_SECONDS: Final = 90.0
 _FLAP_REASONS: Final = frozenset(
     {Reason.UNREACHABLE, Reason.TIMEOUT, Reason.BUSY, Reason.REJECTED, Reason.PROTOCOL}
 )
+# A comparison that waits for other nodes is repeated at this interval.
+COMPARE_SECONDS: Final = 0.25
+
+
+class Suspicion(NamedTuple):
+    """A transaction's `result`, which ended at `since`, and the `failure` that it may become."""
+
+    result: ProbeResult
+    failure: ProbeResult
+    since: float
 
 
 @dataclass(frozen=True)
@@ -55,6 +66,9 @@ class TargetState:
     - `memory` is what earlier transactions have shown.
     - `override` is the state that an operator has forced, and `override_at` when that last changed.
     - `must_pass` are the checks that were up before or during a drain, and have not passed since.
+    - `is_new`: a reload has added its node, and it has not been in DNS yet.
+    - `suspicion` is a result that does not count until it has been compared with other nodes.
+    - `returned_at` is when it came back from an outage, until test messages have been sent since.
     """
 
     since: float
@@ -67,6 +81,9 @@ class TargetState:
     override: Verdict | None = None
     override_at: float = float("-inf")
     must_pass: frozenset[CheckKind] = frozenset()
+    is_new: bool = False
+    suspicion: Suspicion | None = None
+    returned_at: float | None = None
 
     @property
     def verdict(self) -> Verdict:
@@ -77,6 +94,11 @@ class TargetState:
     def fast(self) -> CheckState:
         """The state of the fast check; UNCHECKED with `check: none`."""
         return self.checks.get(CheckKind.FAST, UNCHECKED)
+
+    @property
+    def is_reachable(self) -> bool:
+        """Whether a transaction is worth trying: the fast check is not down, or is recovering."""
+        return self.fast.verdict is not Verdict.DOWN or self.fast.successes > 0
 
     @property
     def failed(self) -> Checks:
@@ -129,7 +151,11 @@ def step(
     check = after_result(state.checks[kind], result, now, rules(kind, settings))
     before, checks = state, {**state.checks, kind: check}
     state = replace(state, checks=checks, memory=result.memory or state.memory)
-    if check.verdict is Verdict.UP and kind in state.owed:
+    if kind is CheckKind.FAST and before.fast.verdict is Verdict.DOWN and check.successes:
+        state = _recovering(state, before.fast, now, settings)
+    elif kind is CheckKind.TRANSACTION:
+        state = _after_transaction(state, result, settings)
+    if kind in state.owed and state.checks[kind].verdict is Verdict.UP:
         state = replace(state, must_pass=state.must_pass - {kind})
     # Load and flap damping read the new verdict. They rarely change, and then it is assessed again.
     state = assessed(state, now, settings)
@@ -140,9 +166,60 @@ def step(
             state = replace(state, certificates=certificates, load=observed)
             state = assessed(state, now, settings)
     state = damped(state, result, now, settings)
-    if not (before.is_drained or state.is_drained):
+    if before.is_drained or state.is_drained:
+        return assessed(_through_drain(before, state, settings), now, settings)
+    return _admitted(state) if state.is_new else state
+
+
+def suspected(state: TargetState, result: ProbeResult, now: float) -> TargetState:
+    """Return the state after a transaction whose result has a `suspected` failure."""
+    failure = result.suspected
+    assert failure is not None  # noqa: S101 - any other result goes to `step`
+    memory = failure.memory or state.memory
+    return replace(state, suspicion=Suspicion(result, failure, now), memory=memory)
+
+
+def _recovering(
+    state: TargetState, earlier: CheckState, now: float, settings: ProbeSettings
+) -> TargetState:
+    """Return the state after a fast check that was down has passed.
+
+    A mail server starts sooner than its virus scanner, so the outage lasts until the test messages
+    have been sent again.
+    """
+    transaction = settings.transaction
+    if state.fast.successes == 1:
+        waits = transaction and transaction.samples and transaction.removes_unfiltered
+        # A restart is the usual repair of a node that refuses the postmaster.
+        memory = state.memory.unpaused() if state.memory.postmaster else state.memory
+        state = replace(state, returned_at=now if waits else None, memory=memory)
+    if state.returned_at is None:
         return state
-    return assessed(_through_drain(before, state, settings), now, settings)
+    return with_fast(state, replace(state.fast, verdict=Verdict.DOWN, failure=earlier.failure))
+
+
+def _after_transaction(
+    state: TargetState, result: ProbeResult, settings: ProbeSettings
+) -> TargetState:
+    """End the suspicion, and the wait after an outage, even if the result cannot tell."""
+    state = replace(state, suspicion=None) if state.suspicion else state
+    if state.returned_at is None:
+        return state
+    is_outdated = result.started_at is not None and result.started_at < state.returned_at
+    is_unconfirmed = result.reason.is_failure and CheckKind.TRANSACTION not in state.failed
+    if is_outdated or is_unconfirmed:
+        return state
+    if state.fast.successes >= settings.rise:
+        state = with_fast(state, replace(state.fast, verdict=Verdict.UP, failure=None))
+    return replace(state, returned_at=None)
+
+
+def _admitted(state: TargetState) -> TargetState:
+    """Return the state of a new target, which is no longer new once its checks let it into DNS."""
+    last = state.checks.get(CheckKind.TRANSACTION, UNCHECKED).last
+    # With `unfiltered: alert` it is in DNS although it has failed, and the alert must last.
+    has_passed = state.assessment.counts_as_healthy and not (last and last.missed)
+    return replace(state, is_new=False) if has_passed else state
 
 
 def damped(
@@ -185,8 +262,8 @@ def _through_drain(before: TargetState, state: TargetState, settings: ProbeSetti
         for kind, check in state.checks.items()
     }
     assessment = state.assessment._replace(is_pending=True)
-    memory = state.memory._replace(postmaster_paused_until=float("-inf"))
-    return replace(state, checks=checks, assessment=assessment, memory=memory)
+    memory = state.memory.unpaused()
+    return replace(state, checks=checks, assessment=assessment, memory=memory, suspicion=None)
 
 
 def _certificates(
@@ -237,8 +314,9 @@ def next_seconds(state: TargetState, kind: CheckKind, settings: ProbeSettings) -
     check = state.checks[kind]
     certificates = state.certificates.values() if kind is CheckKind.FAST else ()
     confirming = (each for each in certificates if each.is_confirming and not check.slowdown)
+    is_awaited = kind is CheckKind.TRANSACTION and state.returned_at is not None
     return pace_seconds(
-        next(confirming, check), rules(kind, settings), must_pass=kind in state.owed
+        next(confirming, check), rules(kind, settings), must_pass=is_awaited or kind in state.owed
     )
 
 
@@ -247,7 +325,8 @@ def next_seconds(state: TargetState, kind: CheckKind, settings: ProbeSettings) -
 
 def new_state(settings: ProbeSettings, now: float, *, is_pending: bool = False) -> TargetState:
     """Return the initial state of a target; one that a reload adds `is_pending`."""
-    return configured(TargetState(now, Assessment(is_pending=is_pending)), settings, now)
+    state = TargetState(now, Assessment(is_pending=is_pending), is_new=is_pending)
+    return configured(state, settings, now)
 
 
 def configured(state: TargetState, settings: ProbeSettings, now: float) -> TargetState:
@@ -261,6 +340,7 @@ def configured(state: TargetState, settings: ProbeSettings, now: float) -> Targe
     )
     must_pass = state.must_pass.intersection(checks)
     state = replace(state, checks=checks, memory=memory, must_pass=must_pass)
+    state = replace(state, suspicion=None, returned_at=state.returned_at if samples else None)
     return assessed(state, now, settings)
 
 
@@ -270,11 +350,15 @@ def carried_over(
     now: float,
     *,
     is_reload: bool,
+    nodes: Mapping[TargetKey, str] = MappingProxyType({}),
 ) -> dict[TargetKey, TargetState]:
     """Return the states of `targets`, given those from before a reload or a restart.
 
     Changing the port or the check changes a target's key. The new target inherits the memory and a
     verdict of down, so that a dead node does not return to DNS, and a working one does not leave.
+
+    `nodes` names each target's node. A further address of a node that has been in DNS is not new.
+    Neither is any, if all were replaced: as at a first start, there is no fleet to measure up to.
     """
     wanted = {target.key: target.settings for target in targets}
     replaced = {
@@ -287,11 +371,15 @@ def carried_over(
         state = states.get(key) or new_state(settings, now, is_pending=is_reload)
         if key not in states and (old := replaced.get(key.address)):
             state = new_state(settings, now, is_pending=old.assessment.is_pending)
-            state = replace(state, memory=old.memory)
+            state = replace(state, memory=old.memory, is_new=old.is_new)
             if old.verdict is Verdict.DOWN:
                 fast = replace(old.fast, successes=0, renewed_at=now)
                 state = replace(old, checks={**old.checks, CheckKind.FAST: fast}, certificates={})
         carried[key] = configured(state, settings, now)
+    established = {nodes.get(key, key) for key, state in carried.items() if not state.is_new}
+    for key in carried.keys() - states.keys():
+        if not established or nodes.get(key) in established:
+            carried[key] = replace(carried[key], is_new=False)
     return carried
 
 
@@ -338,7 +426,10 @@ def reset(state: TargetState, now: float, settings: ProbeSettings) -> TargetStat
         {kind: check if kept.get(kind) else UNCHECKED for kind, check in state.checks.items()},
         # Senders see an invalid certificate, whatever rrdns has forgotten.
         state.certificates,
+        # fail2ban does not forget either.
+        Memory(postmaster_refused_at=state.memory.postmaster_refused_at),
         override=state.override,
         override_at=now,
+        is_new=state.is_new,
     )
     return assessed(fresh, now, settings)

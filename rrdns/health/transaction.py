@@ -122,11 +122,17 @@ def goes_on(replies: Replies, settings: TransactionSettings, memory: Memory) -> 
 
 
 def judge_messages(
-    replies: Replies, settings: TransactionSettings, check: Check, memory: Memory
+    replies: Replies,
+    settings: TransactionSettings,
+    check: Check,
+    memory: Memory,
+    *,
+    is_new: bool = False,
 ) -> ProbeResult:
     """Return the result of a transaction with test messages, by the node's own past.
 
     If only other nodes can show whether the node is broken, the result has a `suspected` failure.
+    For a node that `is_new`, one accepted sample is enough for that.
     """
     control = replies[CONTROL]
     samples = {name: replies[name] for name in settings.samples if name in replies}
@@ -144,8 +150,22 @@ def judge_messages(
     result = judge_reply(reply, settings, check)
     if result.ok and is_accepted(control):
         result = replace(result, tested=(*result.tested, CONTROL, *refused))
-    memory = _learned(memory, accepted, refused, has_control=is_accepted(control))
-    return _with_findings(replace(result, memory=memory), control, accepted, settings, memory)
+    learned = _learned(memory, accepted, refused, has_control=is_accepted(control))
+    result = replace(result, memory=learned)
+    if missed := tuple(name for name in accepted if name in learned.refused):
+        result = replace(result, by_memory=True)
+        return _unfiltered(result, missed, "which it used to reject", settings)
+    if result.ok and not is_accepted(control):
+        return _without_control(result, control, memory)
+    if not accepted or result.reason.is_failure:
+        return result
+    text = (
+        f"has never rejected {_names(accepted)}, so the filter may not be working: check the"
+        " filter and the test recipient"
+    )
+    is_suspect = is_new or len(accepted) == len(settings.samples)
+    suspected = unlike_others(result, accepted, settings) if is_suspect else None
+    return replace(result, warning=CheckWarning(Caution.NEVER_REFUSED, text), suspected=suspected)
 
 
 def _is_refusal(reply: ProbeResult, control: ProbeResult) -> bool:
@@ -180,36 +200,28 @@ def _learned(
     )
 
 
-def _with_findings(
-    result: ProbeResult,
-    control: ProbeResult,
-    accepted: tuple[str, ...],
-    settings: TransactionSettings,
-    memory: Memory,
+def _without_control(result: ProbeResult, control: ProbeResult, memory: Memory) -> ProbeResult:
+    """Return the result of a node that refused the control; `memory` is from before that."""
+    warning = _control_warning(control, memory)
+    if warning.caution is Caution.GREYLISTED:
+        return replace(result, warning=warning)
+    failure = replace(result, reason=Reason.REFUSES_MAIL, phase="message", tested=())
+    # If the node refuses all mail, its refusals of the samples have taught nothing.
+    failure = replace(failure, memory=memory._replace(control=bool(memory.control)))
+    return replace(result, warning=warning, suspected=failure, by_memory=bool(memory.control))
+
+
+def unlike_others(
+    result: ProbeResult, missed: tuple[str, ...], settings: TransactionSettings
 ) -> ProbeResult:
-    """Return the result with the gravest finding about the control and the accepted samples."""
-    if missed := tuple(name for name in accepted if name in memory.refused):
-        result = replace(result, by_memory=True)
-        return _unfiltered(result, missed, "which it used to reject", settings)
-    if result.ok and not is_accepted(control):
-        warning = _control_warning(control, memory)
-        if warning.caution is Caution.GREYLISTED:
-            return replace(result, warning=warning)
-        failure = replace(result, reason=Reason.REFUSES_MAIL, phase="message", tested=())
-        # If the node refuses all mail, its refusals of the samples have taught nothing.
-        failure = replace(failure, memory=None)
-        return replace(result, warning=warning, suspected=failure, by_memory=bool(memory.control))
-    if accepted and not result.reason.is_failure:
-        text = (
-            f"has never rejected {_names(accepted)}, so the filter may not be working: check the"
-            " filter and the test recipient"
-        )
-        suspected = None
-        if len(accepted) == len(settings.samples):
-            suspected = _unfiltered(result, accepted, "unlike the other nodes", settings)
-        warning = CheckWarning(Caution.NEVER_REFUSED, text)
-        return replace(result, warning=warning, suspected=suspected)
-    return result
+    """Return the result of a node that has never rejected these samples, although it should."""
+    rest = ", ".join(name for name in settings.samples if name in result.tested)
+    habit = "has no such scanner" if rest else "filters after the queue"
+    evidence = (
+        f"which another node has rejected; if it {habit}, set `samples: [{rest}]` in its own"
+        " `health.transaction`"
+    )
+    return _unfiltered(replace(result, suspected=None), missed, evidence, settings)
 
 
 def _unfiltered(
@@ -233,8 +245,8 @@ def _control_warning(control: ProbeResult, memory: Memory) -> CheckWarning:
     advice = ", and ".join(likely or (_SENDER_ADVICE, _NAME_ADVICE))
     if memory.control:
         text = (
-            f"has begun to reject the harmless control message ({reply}), and no other node accepts"
-            f" it: make sure that real mail arrives; if it does, {advice}"
+            f"has begun to reject the harmless control message ({reply}): make sure that real mail"
+            f" arrives; if it does, {advice}"
         )
         return CheckWarning(Caution.CONTROL_REJECTED, text)
     text = f"rejects the harmless control message ({reply}), so filtering is not tested: {advice}"

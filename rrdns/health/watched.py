@@ -3,14 +3,13 @@
 Times are arguments, in seconds of one monotonic clock.
 """
 
-from collections.abc import Iterable
 from dataclasses import dataclass, field, replace
 from typing import Final
 
 from rrdns.health.check_state import valid_seconds
 from rrdns.health.events import describe_target
 from rrdns.health.slowdown import slowed_seconds
-from rrdns.health.state import TargetState, with_fast
+from rrdns.health.state import TargetState, configured, with_fast
 from rrdns.model.targets import Caution, Check, CheckKind, ProbeResult, Reason, Target, Verdict
 
 # A probe counts as hung when it runs this much longer than a verdict is valid. By then all its
@@ -28,6 +27,11 @@ _OVERDUE_SHARE: Final = 0.8
 
 # The start time of the latest passing check, by address family: True for IPv6, False for IPv4.
 Passed = dict[bool, float]
+
+
+def node_of(target: Target, used_by: str) -> str:
+    """Return the name of the first node that uses a target, or else its address."""
+    return used_by.partition("/")[0] or target.address
 
 
 @dataclass(slots=True, eq=False)
@@ -62,14 +66,17 @@ class WatchedTarget:
 
     @property
     def node(self) -> str:
-        """The name of the first node that uses the target, or else its address."""
-        return self.used_by.partition("/")[0] or self.target.address
+        """The name of the target's node."""
+        return node_of(self.target, self.used_by)
 
-    def other_nodes(self, everyone: "Iterable[WatchedTarget]") -> dict[Target, TargetState]:
-        """Return one target of each other node and family, if possible one that is up."""
-        others = sorted(everyone, key=lambda one: one.state.verdict is Verdict.UP)
-        chosen = {(one.node, one.target.family): one for one in others if one.node != self.node}
-        return {one.target: one.state for one in chosen.values()}
+    def adopt(self, target: Target, now: float) -> None:
+        """Switch to a target's new settings."""
+        state, kind = configured(self.state, target.settings, now), CheckKind.TRANSACTION
+        if target.settings.transaction not in (None, self.target.settings.transaction):
+            # Comparisons must wait for this node's reply to the new check.
+            check = replace(state.checks[kind], last=None)
+            state = replace(state, checks={**state.checks, kind: check})
+        self.target, self.state = target, state
 
     def is_overdue(self, probing_seconds: float) -> bool:
         """Return whether a probe is so much slower than the last one that a second should start.

@@ -299,8 +299,8 @@ class Memory(NamedTuple):
       those that it took last time.
     - `control` is True once it has accepted the control message, False if it has only refused it.
     - `null_sender` and `postmaster` are True once it has accepted these in the default check.
-    - The other fields hold the warning, the pause and the latest times (monotonic seconds) of its
-      refusals of the postmaster.
+    - The other fields hold its latest reply if that refused the postmaster, the end of the pause,
+      and the times of the recent refusals (monotonic seconds).
     """
 
     refused: frozenset[str] = frozenset()
@@ -308,7 +308,7 @@ class Memory(NamedTuple):
     control: bool | None = None
     null_sender: bool = False
     postmaster: bool = False
-    postmaster_warning: CheckWarning | None = None
+    postmaster_refusal: "ProbeResult | None" = None
     postmaster_paused_until: float = float("-inf")
     postmaster_refused_at: tuple[float, ...] = ()
 
@@ -316,6 +316,10 @@ class Memory(NamedTuple):
     def accepted_before(self) -> list[str]:
         """Which of "control" and "postmaster" the target has accepted."""
         return [name for name in (CONTROL, "postmaster") if getattr(self, name)]
+
+    def unpaused(self) -> "Memory":
+        """Return the memory of a target that is asked for the postmaster at its next check."""
+        return self._replace(postmaster_paused_until=float("-inf"))
 
 
 @dataclass(frozen=True, slots=True)
@@ -352,8 +356,10 @@ class ProbeResult:
     - `memory` replaces the target's memory, if the transaction has added to it.
     - `by_memory`: the failure or the warning rests on what the node used to accept or reject.
     - `missed` are the samples that the node accepted, and should have refused.
-    - `suspected` is the failure that this result becomes if another node passes the same check.
+    - `suspected` is the failure that this result becomes if the other nodes speak against it.
     - `is_firewalled`: this machine's own firewall rejected the connection.
+    - `started_at` is when a transaction began, in monotonic seconds.
+    - `is_repeated`: the default check is paused, and repeats the refusal that it got at that time.
     """
 
     reason: Reason
@@ -371,6 +377,8 @@ class ProbeResult:
     missed: tuple[str, ...] = ()
     suspected: "ProbeResult | None" = None
     is_firewalled: bool = False
+    started_at: float | None = None
+    is_repeated: bool = False
 
     @property
     def ok(self) -> bool:

@@ -17,10 +17,11 @@ from typing import Final
 
 from rrdns.health.event_counts import Tally
 from rrdns.health.events import describe_result
+from rrdns.health.fleet import Fleet
 from rrdns.health.lateness import BEAT_SECONDS, StallDetector, excuses
 from rrdns.health.state import (
+    COMPARE_SECONDS,
     TargetState,
-    configured,
     damped,
     expired,
     new_state,
@@ -29,9 +30,11 @@ from rrdns.health.state import (
     overridden,
     reset,
     step,
+    suspected,
     with_fast,
 )
 from rrdns.health.watched import Passed, WatchedTarget
+from rrdns.health.witnesses import Undecided, compare
 from rrdns.model.assessment import Assessments
 from rrdns.model.targets import (
     Caution,
@@ -61,6 +64,8 @@ _JITTER: Final = 0.1
 _LEAD: Final = 0.05
 # The minimum time between transactions to a node whose fast check is flapping.
 _MIN_GAP_SECONDS: Final = 10.0
+# The minimum time between transactions to a node that others are waiting to be compared with.
+_WITNESS_GAP_SECONDS: Final = 0.5
 # The first probes start at this spacing, but all within a second, so that startup stays fast.
 _SPREAD_SECONDS: Final = 0.002
 _SPREAD_STARTS: Final = 500
@@ -126,6 +131,7 @@ class Scheduler:
         self._helo = HeloName()
         self._hurried: set[TargetKey] = set()
         self._passed: Passed = {}
+        self._fleet = Fleet()
 
     @property
     def states(self) -> Mapping[TargetKey, TargetState]:
@@ -178,13 +184,14 @@ class Scheduler:
                 watched = self._watched[key] = WatchedTarget(target, "", state, now)
             watched.used_by = used_by.get(key, "")
             if is_new or watched.target != target:
-                watched.target = target
-                watched.state = configured(watched.state, target.settings, now)
+                watched.adopt(target, now)
                 self._start(watched, now + starts % _SPREAD_STARTS * _SPREAD_SECONDS, urgent=is_new)
                 starts += 1
         addresses = Counter((each.node, each.target.family) for each in self._watched.values())
+        self._fleet = Fleet()
         for watched in self._watched.values():
             watched.addresses = addresses[watched.node, watched.target.family]
+            self._fleet.note(watched.node, watched.target, watched.state)
         if self._timer is None:
             self._pulse = StallDetector(now)
             self._arm()
@@ -224,7 +231,10 @@ class Scheduler:
 
     def check_anew(self, key: TargetKey) -> None:
         """Run all of a target's checks now, and discard the probes that are under way."""
-        self._start(self._watched[key], self._clock(), urgent=True)
+        watched = self._watched[key]
+        if watched.state.suspicion:
+            self._enter(watched, replace(watched.state, suspicion=None))
+        self._start(watched, self._clock(), urgent=True)
 
     def probe_now(self, key: TargetKey) -> None:
         """Probe a target now, because another server saw it fail.
@@ -300,25 +310,58 @@ class Scheduler:
         Its SMTP server may be up while its content filter is not yet running.
         """
         pacer, key = self._pacers[CheckKind.TRANSACTION], watched.target.key
-        if watched.transaction_started is None:
+        started, returned_at = watched.transaction_started, watched.state.returned_at
+        has_risen = watched.state.fast.successes >= watched.target.settings.rise
+        if started is None:
             pacer.plan(key, self._clock(), urgent=True)
-        elif was_down and not pacer.is_running(key):
-            gap = min(watched.target.settings.intervals[CheckKind.TRANSACTION], _MIN_GAP_SECONDS)
-            pacer.plan(key, max(self._clock(), watched.transaction_started + gap), urgent=True)
+        elif has_risen and returned_at is not None and started < returned_at:
+            # Only this keeps the target out now. A transaction from before the outage may hang.
+            pacer.give_up(key)
+            pacer.plan(key, self._clock(), urgent=True)
+        elif was_down:
+            interval = watched.target.settings.intervals[CheckKind.TRANSACTION]
+            self._hurry_transaction(watched, min(interval, _MIN_GAP_SECONDS))
+
+    def _hurry_transaction(self, watched: WatchedTarget, gap_seconds: float) -> None:
+        """Start a target's next transaction as soon as the last one is that old."""
+        pacer, key, now = self._pacers[CheckKind.TRANSACTION], watched.target.key, self._clock()
+        if not (pacer.is_running(key) or pacer.agenda.waiting_seconds(key, now)):
+            started = watched.transaction_started
+            at = now if started is None else max(now, started + gap_seconds)
+            pacer.plan(key, at, urgent=True)
 
     async def _check_transaction(self, run: Run) -> None:
+        """Run a transaction, unless the last one has yet to be compared with other nodes.
+
+        A comparison waits between runs, so that it cannot use up the limit that its witness needs.
+        """
         watched = self._watched[run.key]
-        if watched.state.fast.verdict is Verdict.DOWN and not watched.state.fast.successes:
+        if watched.state.suspicion is None and watched.state.is_reachable:
+            await self._transact(run, watched)
+        if watched.state.suspicion is None:
             return
+        outcome = compare(watched.target, watched.state, self._fleet, self._clock())
+        if isinstance(outcome, Undecided):
+            for other in outcome.awaited:
+                self._hurry_transaction(self._watched[other.key], _WITNESS_GAP_SECONDS)
+        else:
+            # The time until the next transaction counts from the start of this one.
+            run.started = watched.transaction_started or run.started
+            self._take(run, CheckKind.TRANSACTION, outcome)
+
+    async def _transact(self, run: Run, watched: WatchedTarget) -> None:
         watched.transaction_started = run.started
-        other_nodes = partial(watched.other_nodes, self._watched.values())
         result = await check_transaction(
-            watched.target, watched.state, self._helo.text, other_nodes, addresses=watched.addresses
+            watched.target, watched.state, self._helo.text, self._fleet, addresses=watched.addresses
         )
         # A stall of this event loop may have caused a timeout or a closed connection.
         is_late = self._timer is not None and self._pulse.is_late(self._clock())
-        if not (is_late and result.code in (None, 421)):
+        if run.given_up or (is_late and result.code in (None, 421)):
+            return
+        if result.suspected is None:
             self._take(run, CheckKind.TRANSACTION, result)
+        else:
+            self._enter(watched, suspected(watched.state, result, self._clock()))
 
     async def _check_agent(self, run: Run) -> None:
         self._take(run, CheckKind.AGENT, await check_agent(self._watched[run.key].target))
@@ -336,6 +379,9 @@ class Scheduler:
         check, settings = watched.state.checks[kind], watched.target.settings
         if pacer.is_running(run.key) or (check.failures and pacer.is_overlapping(run.key)):
             # Another probe of this target is still running, and will schedule the next one.
+            return
+        if kind is CheckKind.TRANSACTION and watched.state.suspicion:
+            pacer.plan(run.key, self._clock() + COMPARE_SECONDS, urgent=True)
             return
         now, pace = self._clock(), next_seconds(watched.state, kind, settings)
         at = run.started + pace
@@ -373,6 +419,7 @@ class Scheduler:
     def _enter(self, watched: WatchedTarget, state: TargetState) -> None:
         """Store a target's new state, and report what has changed."""
         before, watched.state = watched.state, state
+        self._fleet.note(watched.node, watched.target, state)
         if before.is_drained and not state.is_drained:
             self.check_anew(watched.target.key)
         # Cluster peers need a first failure, and the server's start waits for first results.

@@ -10,10 +10,11 @@ from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from functools import partial
 from typing import Final, NamedTuple
 
-from rrdns.health.state import TargetState, next_seconds, step
-from rrdns.health.watched import WatchedTarget
-from rrdns.health.witnesses import OtherNodes
-from rrdns.model.targets import CheckKind, ProbeResult, Target, Verdict
+from rrdns.health.fleet import Fleet
+from rrdns.health.state import TargetState, next_seconds, step, suspected
+from rrdns.health.watched import node_of
+from rrdns.health.witnesses import Undecided, compare
+from rrdns.model.targets import CheckKind, ProbeResult, Reason, Target
 from rrdns.prober.agent_check import check_agent
 from rrdns.prober.certificate_check import probe_hosts
 from rrdns.prober.command_check import CommandRunner, check_command
@@ -22,6 +23,7 @@ from rrdns.prober.probe import Transcript, TranscriptLine
 from rrdns.prober.transaction_check import check_transaction
 
 _TARGETS_AT_ONCE: Final = 100
+_TRANSACTION: Final = CheckKind.TRANSACTION
 
 
 class CheckRun(NamedTuple):
@@ -50,40 +52,49 @@ async def run_once(
     """Check the `wanted` targets; `nodes` and `states` have all targets, also for comparison."""
     round_ = _Round(nodes, states, await asyncio.to_thread(full_host_name))
     await round_.check(wanted, round_.all_checks)
-    if round_.uncompared:
+    results = {each: run.result for each in wanted if (run := round_.runs[each].get(_TRANSACTION))}
+    stalled = [each for each, result in results.items() if result.reason is Reason.STALLS]
+    suspects = [each for each, result in results.items() if result.suspected]
+    if (stalled or suspects) and not round_.knows_others:
         # A server knows the other nodes from its earlier checks. Without one, check them first.
-        suspects = list(round_.uncompared)
         others = [target for target in nodes if target.settings.transaction]
         await round_.check([each for each in others if each not in round_.runs], round_.smtp_checks)
         round_.knows_others = True
-        await round_.check(suspects, round_.transaction)
+        await round_.check(stalled, round_.transaction)
+    await round_.compare(wanted)
     return [Outcome(list(round_.runs[each].values()), round_.states[each]) for each in wanted]
 
 
-def _settled(state: TargetState, runs: Iterable[CheckRun], target: Target) -> TargetState:
+def _settled(
+    state: TargetState, runs: Iterable[CheckRun], target: Target, at: float
+) -> TargetState:
     """Return a target's state after each result has come often enough to change its verdict."""
     settings = target.settings
     for run in runs:
         for _ in range(max(2, settings.fall, settings.rise)):
-            state = step(state, run.kind, run.result, time.monotonic(), settings)
+            state = step(state, run.kind, run.result, at, settings)
     return state
 
 
 class _Round:
-    """One round of checks. `uncompared` needed other nodes before it `knows_others`."""
+    """One round of checks. A stall is compared with other nodes only once it `knows_others`."""
 
     def __init__(
         self, nodes: Mapping[Target, str], states: Mapping[Target, TargetState], helo: str | None
     ) -> None:
         self.runs: dict[Target, dict[CheckKind, CheckRun]] = {}
         self.states = dict(states)
-        self.uncompared: set[Target] = set()
         self.knows_others = any(state.fast.last for state in states.values())
         self._nodes = nodes
         self._before = states
         self._helo = helo
         self._runner = CommandRunner()
         self._at_once = asyncio.Semaphore(_TARGETS_AT_ONCE)
+        self._started_at = time.monotonic()
+        self._suspects: dict[Target, TargetState] = {}
+        self._fleet = Fleet()
+        for target in nodes:
+            self._note(target, states[target])
 
     async def check(
         self, targets: Sequence[Target], checks: Callable[[Target], Awaitable[None]]
@@ -108,17 +119,36 @@ class _Round:
 
         if CheckKind.FAST in target.settings.intervals:
             await self._run(target, CheckKind.FAST, fast_check)
-        fast = self.states[target].fast
-        if target.settings.transaction and fast.verdict is not Verdict.DOWN and not fast.is_local:
+        state = self.states[target]
+        if target.settings.transaction and state.is_reachable and not state.fast.is_local:
             await self.transaction(target)
 
     async def transaction(self, target: Target) -> None:
         await self._run(target, CheckKind.TRANSACTION, partial(self._confirmed, target))
 
+    async def compare(self, targets: Sequence[Target]) -> None:
+        """Decide on the suspects among these targets, and check the nodes that they wait for."""
+        while suspects := [each for each in targets if each in self._suspects]:
+            awaited: set[Target] = set()
+            for target in suspects:
+                outcome = compare(target, self._suspects[target], self._fleet, time.monotonic())
+                if isinstance(outcome, Undecided):
+                    awaited.update(outcome.awaited)
+                else:
+                    del self._suspects[target]
+                    self._enter(target, self.runs[target][_TRANSACTION]._replace(result=outcome))
+            await self.check(list(awaited), self._witness)
+
+    async def _witness(self, target: Target) -> None:
+        state = self.states[target]
+        result = await check_transaction(target, state, self._helo, None)
+        state = step(state, _TRANSACTION, result, time.monotonic(), target.settings)
+        self._note(target, state)
+
     async def _confirmed(self, target: Target, lines: Transcript) -> ProbeResult:
         """Run the transaction, and repeat a first failure: postscreen defers a client once."""
         kind, state, settings = CheckKind.TRANSACTION, self._before[target], target.settings
-        others = partial(self._other_nodes, target)
+        others = self._fleet if self.knows_others else None
         result = await check_transaction(target, state, self._helo, others, lines)
         state = step(state, kind, result, time.monotonic(), settings)
         is_unconfirmed = result.reason.is_failure and state.checks[kind].is_confirming
@@ -133,15 +163,16 @@ class _Round:
         self, target: Target, kind: CheckKind, check: Callable[[Transcript], Awaitable[ProbeResult]]
     ) -> None:
         lines: Transcript = []
-        self.runs[target][kind] = CheckRun(kind, await check(lines), lines)
-        self.states[target] = _settled(self._before[target], self.runs[target].values(), target)
+        result = await check(lines)
+        if result.suspected is not None:
+            self._suspects[target] = suspected(self.states[target], result, time.monotonic())
+        self._enter(target, CheckRun(kind, result, lines))
 
-    def _other_nodes(self, target: Target) -> OtherNodes:
-        if not self.knows_others:
-            self.uncompared.add(target)
-            return {}
-        everyone = {
-            each: WatchedTarget(each, node, self.states[each], 0.0)
-            for each, node in self._nodes.items()
-        }
-        return everyone[target].other_nodes(everyone.values())
+    def _enter(self, target: Target, run: CheckRun) -> None:
+        self.runs[target][run.kind] = run
+        runs = self.runs[target].values()
+        self.states[target] = _settled(self._before[target], runs, target, self._started_at)
+        self._note(target, self._suspects.get(target, self.states[target]))
+
+    def _note(self, target: Target, state: TargetState) -> None:
+        self._fleet.note(node_of(target, self._nodes[target]), target, state)

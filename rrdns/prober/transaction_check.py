@@ -1,23 +1,18 @@
 """One run of the transaction check, for the scheduler and for `rrdns probe`.
 
-Some trouble may have a cause that all nodes share, so up to three other nodes are probed for
-comparison:
-
-- A node stalls. If the others are slow too, as with a slow DNS block list, it stays in DNS with a
-  warning, and gets five times the usual timeout.
-- A node is suspected of bouncing mail or of not filtering it: see `health/witnesses.py`.
+If a node stalls, up to three others are probed for comparison. If they are slow too, as with a slow
+DNS block list, it stays in DNS with a warning, and gets five times the usual timeout.
 """
 
 import asyncio
 import os
-import random
-from collections.abc import Callable
+from collections.abc import Mapping
 from dataclasses import replace
 from typing import Final
 
-from rrdns.health import postmaster, transaction, witnesses
+from rrdns.health import postmaster, transaction
+from rrdns.health.fleet import Fleet, Group, Trait
 from rrdns.health.state import TargetState
-from rrdns.health.witnesses import OtherNodes
 from rrdns.model.targets import (
     CONTROL,
     Caution,
@@ -28,7 +23,6 @@ from rrdns.model.targets import (
     Reason,
     Target,
     TransactionSettings,
-    Verdict,
 )
 from rrdns.prober.probe import Transcript, TranscriptLine, probe
 from rrdns.smtp.dialogue import Dialogue
@@ -47,69 +41,39 @@ async def check_transaction(
     target: Target,
     state: TargetState,
     helo: str | None,
-    other_nodes: Callable[[], OtherNodes],
+    fleet: Fleet | None,
     transcript: Transcript | None = None,
     *,
     addresses: int = 1,
 ) -> ProbeResult:
-    """Run a target's transaction check, and compare it with other nodes where necessary.
+    """Run a target's transaction check. A `suspected` result is for `witnesses.compare`.
 
     `addresses` is the number of the node's addresses in the target's family.
     """
     last = state.checks[CheckKind.TRANSACTION].last
     is_patient = bool(last and last.warning and last.warning.caution is Caution.SLOW)
     patience = _PATIENCE if is_patient else 1
+    started_at = asyncio.get_running_loop().time()
     result = await _transact(target, state, helo, transcript, patience, addresses)
-    if result.suspected is not None:
-        return await _compared(result, target, state, helo, other_nodes())
+    if not result.is_repeated:
+        suspected = result.suspected and replace(result.suspected, started_at=started_at)
+        result = replace(result, started_at=started_at, suspected=suspected)
     if is_patient:
         if result.ok and result.warning is None and transaction.is_slow(result, _settings(target)):
             return replace(result, warning=_SLOW)
-    elif result.reason is Reason.STALLS and await _are_all_slow(other_nodes(), helo):
-        return replace(result, reason=Reason.INCONCLUSIVE, warning=_SLOW)
+    elif result.reason is Reason.STALLS and fleet is not None:
+        others = fleet.pick(Group(Trait.UP), target, _COMPARED_NODES)
+        if await _are_all_slow(others, helo):
+            return replace(result, reason=Reason.INCONCLUSIVE, warning=_SLOW)
     return result
 
 
-async def _compared(
-    result: ProbeResult, target: Target, state: TargetState, helo: str | None, others: OtherNodes
-) -> ProbeResult:
-    """Return a suspect's result after the search for a witness.
-
-    A witness is probed anew, because its last pass may be older than a cause that all nodes share.
-    """
-    failure, is_shared = result.suspected, False
-    assert failure is not None  # noqa: S101 - only a suspect is compared
-    for checks in witnesses.comparable(target, others):
-        is_shared = any(witnesses.rejects_too(check.last) for check in checks.values())
-        for other in witnesses.likely_witnesses(target, state, checks, failure)[:_COMPARED_NODES]:
-            reply = await _transact(other, others[other], helo)
-            if witnesses.is_witness(reply, failure, state):
-                return failure
-            if witnesses.rejects_too(reply):
-                is_shared = True
-                if _settings(target).is_implicit:
-                    # fail2ban counts each refusal of the postmaster.
-                    break
-        if is_shared and not failure.missed:
-            break
-    check = state.checks[CheckKind.TRANSACTION]
-    return witnesses.without_witness(result, check, is_shared=is_shared)
-
-
-async def _are_all_slow(others: OtherNodes, helo: str | None) -> bool:
+async def _are_all_slow(others: Mapping[Target, TargetState], helo: str | None) -> bool:
     async def is_slow(target: Target) -> bool:
         result = await _transact(target, others[target], helo)
         return transaction.is_slow(result, _settings(target))
 
-    comparable = [
-        target
-        for target, state in others.items()
-        if state.verdict is Verdict.UP
-        and (settings := target.settings.transaction)
-        and not settings.is_implicit
-    ]
-    chosen = random.sample(comparable, min(len(comparable), _COMPARED_NODES))
-    probes = [asyncio.create_task(is_slow(target)) for target in chosen]
+    probes = [asyncio.create_task(is_slow(target)) for target in others]
     try:
         for finished in asyncio.as_completed(probes):
             if not await finished:
@@ -135,11 +99,12 @@ async def _transact(
     settings, check, memory = _settings(target), target.settings.check, state.memory
     if settings.is_implicit:
         own, now = state.checks[CheckKind.TRANSACTION], asyncio.get_running_loop().time()
-        recipient = POSTMASTER if postmaster.asks_for_postmaster(memory, own, now) else ""
+        is_due = postmaster.asks_for_postmaster(memory, own, now, addresses)
+        recipient = POSTMASTER if is_due else ""
         reply = await _send(target, recipient, None, helo, transcript, patience)
         if recipient and (reply.ok or reply.phase == "rcpt"):
             return postmaster.judge_postmaster(reply, settings, memory, now, addresses)
-        return postmaster.judge_sender(reply, settings, memory, own)
+        return postmaster.judge_sender(reply, settings, memory)
     recipient = settings.recipient or ""
     if not settings.samples:
         reply = await _send(target, recipient, None, helo, transcript, patience)
@@ -152,7 +117,7 @@ async def _transact(
         replies[name] = await _send(target, recipient, name, helo, transcript, patience)
         if not transaction.goes_on(replies, settings, memory):
             break
-    return transaction.judge_messages(replies, settings, check, memory)
+    return transaction.judge_messages(replies, settings, check, memory, is_new=state.is_new)
 
 
 async def _send(

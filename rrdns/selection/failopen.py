@@ -138,7 +138,9 @@ def _possibly_working(candidates: Sequence[Candidate]) -> list[Candidate]:
         if 2 * len(harmful) < len(reachable):
             left_out += harmful
     late = sum(Failure.STALLS in each.assessment.failures for each in reachable)
-    if 2 * late >= len(pool) or any(each.assessment.was_busy for each in reachable):
-        pool = reachable
+    others_work = 2 * late >= len(pool) or any(each.assessment.was_busy for each in reachable)
     addresses = {each.member.target.packed for each in left_out}
-    return [each for each in pool if each.member.target.packed not in addresses] or pool
+    pool = [each for each in pool if each.member.target.packed not in addresses] or pool
+    if others_work:
+        pool = list(filter(_is_reachable, pool)) or pool
+    return pool

@@ -54,7 +54,19 @@ class VerdictFile:
             for key, state in states.items()
             if state.must_pass
         ]
-        write_json(self.path, {"targets": targets, "refused_samples": memories, "must_pass": owed})
+        refusals = [
+            {**_key_entry(key), **_refusals_entry(state.memory, offset)}
+            for key, state in states.items()
+            if state.memory.postmaster_refused_at
+        ]
+        document = {
+            "targets": targets,
+            "refused_samples": memories,
+            "must_pass": owed,
+            "new": [_key_entry(key) for key, state in states.items() if state.is_new],
+            "postmaster_refusals": refusals,
+        }
+        write_json(self.path, document)
 
     def restore(self, monotonic_now: float, unix_now: float) -> dict[TargetKey, TargetState]:
         """Return the verdicts that are at most five minutes old, and each target's past.
@@ -84,6 +96,14 @@ class VerdictFile:
                     must_pass=frozenset(map(CheckKind, entry["checks"])),
                     assessment=state.assessment._replace(is_pending=True),
                 )
+            for entry in document.get("new", ()):
+                state = states.get(_key(entry)) or TargetState(monotonic_now)
+                assessment = state.assessment._replace(is_pending=True)
+                states[_key(entry)] = replace(state, is_new=True, assessment=assessment)
+            for entry in document.get("postmaster_refusals", ()):
+                state = states.get(_key(entry)) or TargetState(monotonic_now)
+                memory = _with_refusals(state.memory, entry, monotonic_now, unix_now)
+                states[_key(entry)] = replace(state, memory=memory)
             return states
 
         return restored(self.path, make) or {}
@@ -96,6 +116,20 @@ def _acceptances(memory: Memory) -> Entry:
         "postmaster": memory.postmaster or None,
     }
     return {key: answer for key, answer in answers.items() if answer is not None}
+
+
+def _refusals_entry(memory: Memory, offset: float) -> Entry:
+    return {
+        "at": [at + offset for at in memory.postmaster_refused_at],
+        "reply": memory.postmaster_refusal and _result_entry(memory.postmaster_refusal),
+    }
+
+
+def _with_refusals(memory: Memory, entry: Entry, monotonic_now: float, unix_now: float) -> Memory:
+    # If the clock was set back, a time in the future would pause the check for that long.
+    times = tuple(monotonic_now - max(0.0, unix_now - float(at)) for at in entry["at"])
+    reply = replace(_result(entry["reply"]), started_at=max(times)) if entry["reply"] else None
+    return memory._replace(postmaster_refused_at=times, postmaster_refusal=reply)
 
 
 def _probed_at(state: TargetState) -> float | None:
@@ -118,19 +152,23 @@ def _entry(key: TargetKey, state: TargetState, probed_at: float, offset: float) 
         "unfit": sorted(state.assessment.invalid_for),
     }
     failed = {
-        str(kind): {
-            "result": str(result.reason),
-            "phase": result.phase,
-            "code": result.code,
-            "text": result.text,
-            "by_memory": result.by_memory,
-            "missed": list(result.missed),
-        }
+        str(kind): {**_result_entry(result), "at": (check.failed_at or probed_at) + offset}
         for kind, check in state.checks.items()
         if (result := check.failure)
     }
     fast = Verdict.UP if key.check is Check.NONE else state.fast.verdict
     return {**entry, "fast": str(fast), "failed": failed} if failed else entry
+
+
+def _result_entry(result: ProbeResult) -> Entry:
+    return {
+        "result": str(result.reason),
+        "phase": result.phase,
+        "code": result.code,
+        "text": result.text,
+        "by_memory": result.by_memory,
+        "missed": list(result.missed),
+    }
 
 
 def _key(entry: Entry) -> TargetKey:
@@ -141,7 +179,12 @@ def _state(entry: Entry, monotonic_now: float, unix_now: float) -> TargetState:
     offset = unix_now - monotonic_now
     probed_at = float(entry["probed"]) - offset
     checks = {
-        CheckKind(kind): CheckState(Verdict.DOWN, failure=_result(result), last_at=probed_at)
+        CheckKind(kind): CheckState(
+            Verdict.DOWN,
+            failure=_result(result),
+            last_at=probed_at,
+            failed_at=float(result.get("at", entry["probed"])) - offset,
+        )
         for kind, result in entry.get("failed", {}).items()
     }
     checks[CheckKind.FAST] = replace(

@@ -20,10 +20,15 @@ class Past(Enum):
 
     - MEMORY: the node used to accept or reject something else. That is usually a real fault.
     - DOUBT: no check fails now, but an earlier failure, flapping or a drain keeps the node out.
+    - PAUSE: the reply is an earlier one, because the default check is paused.
     """
 
     MEMORY = "if that change is intended"
     DOUBT = "if the node works"
+    PAUSE = (
+        "this test is paused for some minutes to avoid fail2ban, and `rrdns probe` repeats it now;"
+        " if the node works"
+    )
 
 
 class Cause(NamedTuple):
@@ -78,6 +83,8 @@ def result_cause(result: ResultEntry, warning: WarningEntry | None = None) -> Ca
     text = result_text(result) if warning is None else warning_text(warning, result)
     # A rate limit is reported for some time after it, beside results that have other warnings.
     is_own = warning is None or warning["warning"] != Caution.RATE_LIMITED
+    if result["repeated"] and is_own and (result["by_memory"] or not result["cannot_tell"]):
+        return Cause(text, Past.PAUSE)
     return Cause(text, Past.MEMORY if result["by_memory"] and is_own else None)
 
 
@@ -89,6 +96,11 @@ def warnings_of(entry: NodeEntry) -> dict[tuple[str, str], Cause]:
         one = result_cause(last, warning) if last else Cause(warning_text(warning))
         causes[warning["check"], warning["warning"]] = one
     return causes
+
+
+def has_warning(entry: NodeEntry, caution: Caution) -> bool:
+    """Return whether one of an address's checks has this warning."""
+    return any(warning["warning"] == caution for warning in entry["warnings"])
 
 
 def _check(entry: NodeEntry, kind: str) -> CheckEntry:

@@ -31,7 +31,7 @@ def check_entries(view: View, target: Target) -> CheckEntries:
             "state": str(each.verdict),
             "last": _result(view, kind, each.last, each.last_at),
             # The failure keeps its own time while later results cannot tell.
-            "failure": _result(view, kind, each.failure, each.renewed_at or each.last_at),
+            "failure": _result(view, kind, each.failure, each.failed_at or each.last_at),
         }
         for kind, each in state.checks.items()
     }
@@ -45,6 +45,7 @@ def check_entries(view: View, target: Target) -> CheckEntries:
         "failed": list(map(str, state.failed)),
         "pending": list(map(str, state.awaited)) if state.assessment.is_pending else [],
         "owed": [str(kind) for kind in state.checks if kind in state.owed],
+        "new": state.is_new,
         "tested": state.tested,
         "has_recipient": _has_recipient(target.settings),
         "filtering": _filtering(state, target.settings),
@@ -100,6 +101,7 @@ def result_entry(kind: str, result: ProbeResult, at: float = 0.0) -> ResultEntry
         "tls": _tls(result.tls),
         "cannot_tell": result.cannot_tell,
         "by_memory": result.by_memory,
+        "repeated": result.is_repeated,
         "dead_milter": result.is_dead_milter,
     }
 
@@ -107,6 +109,8 @@ def result_entry(kind: str, result: ProbeResult, at: float = 0.0) -> ResultEntry
 def _result(
     view: View, kind: CheckKind, result: ProbeResult | None, at: float | None
 ) -> ResultEntry | None:
+    if result is not None and result.is_repeated:
+        at = result.started_at
     return None if result is None or at is None else result_entry(kind, result, view.unix(at))
 
 

@@ -33,6 +33,7 @@ class ResultEntry(TypedDict):
     tls: TlsEntry | None
     cannot_tell: bool
     by_memory: bool
+    repeated: bool
     dead_milter: bool
 
 
@@ -83,6 +84,7 @@ class CheckEntries(TypedDict):
     failed: list[str]
     pending: list[str]
     owed: list[str]
+    new: bool
     tested: list[str]
     has_recipient: bool
     filtering: Filtering

@@ -9,6 +9,7 @@ from typing import Final, NamedTuple
 
 from rrdns.model.conditions import Condition, Filtering
 from rrdns.model.targets import Caution, Reason, Sample
+from rrdns.web.causes import has_warning
 from rrdns.web.documents import NodeEntry
 from rrdns.web.words import STEPS
 
@@ -59,10 +60,12 @@ def _alarm(
             )
         count = f"{_count(unfiltered)} of {_count(returned)} nodes in DNS"
         return f"Some mail is accepted, but not filtered: the test spam or virus passes {count}"
-    for each in returned:
-        if any(warning["warning"] == Caution.CONTROL_REJECTED for warning in each["warnings"]):
-            what = "a harmless test message" if each["has_recipient"] else "mail for postmaster"
-            return f"Mail may bounce: the nodes have begun to reject {what}"
+    if rejecting := [each for each in returned if has_warning(each, Caution.CONTROL_REJECTED)]:
+        what = "a harmless test message" if rejecting[0]["has_recipient"] else "mail for postmaster"
+        some, total, who = _count(rejecting), _count(returned), "the nodes have"
+        if some < total:
+            who = f"{some} of {total} nodes in DNS {'has' if some == 1 else 'have'}"
+        return f"Mail may bounce: {who} begun to reject {what}"
     if not working:
         return _without_working_nodes(entries, returned)
     ipv4 = [each for each in returned if ":" not in each["address"]]

@@ -52,6 +52,7 @@ def headline(document: Status, now: float) -> Headline:
         concerns += filters.blocked(nodes)
     concerns += filters.overruled(nodes)
     concerns += filters.pending(nodes, now)
+    concerns += filters.differences(nodes)
     concerns += filters.warnings(nodes)
     concerns += filters.full(nodes)
     concerns += filters.flapping(nodes, now)

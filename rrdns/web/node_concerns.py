@@ -10,8 +10,8 @@ from typing import NamedTuple
 
 from rrdns.model.abridged import abridged
 from rrdns.model.conditions import Condition, Filtering
-from rrdns.model.targets import Caution, Reason
-from rrdns.web.causes import Cause, Past, agent_drain, cause, warnings_of
+from rrdns.model.targets import CONTROL, Caution, Reason
+from rrdns.web.causes import Cause, Past, agent_drain, cause, has_warning, warnings_of
 from rrdns.web.concerns import Concern, Level
 from rrdns.web.documents import NodeEntry, ResultEntry, Status
 from rrdns.web.words import age_text, hold_end_text, result_text, since_text
@@ -187,6 +187,28 @@ def warnings(nodes: Iterable[NodeEntry]) -> Iterator[Concern]:
             level = Level.CRITICAL if code == Caution.CONTROL_REJECTED else Level.WARNING
             remarks.append((name, _Remark(level, why)))
     return _grouped(remarks, "more warnings (see the list of nodes)")
+
+
+def differences(nodes: Sequence[NodeEntry]) -> Iterator[Concern]:
+    """Yield which nodes pass a test message that others, which are kept, have always failed."""
+    in_service = [each for each in nodes if not each["condition"].is_drained]
+    rejecting = [one for one in in_service if has_warning(one, Caution.CONTROL_NEVER_ACCEPTED)]
+    accepting = [one for one in nodes if CONTROL in one["tested"]]
+    yield from _contrast(accepting, "accepts the control message", rejecting, "rejects it")
+    lenient = [one for one in in_service if has_warning(one, Caution.NEVER_REFUSED)]
+    filtering = [one for one in nodes if one["filtering"] is Filtering.TESTED]
+    yield from _contrast(filtering, "rejects each test message", lenient, "accepts at least one")
+
+
+def _contrast(
+    passing: Iterable[NodeEntry], passes: str, failing: Iterable[NodeEntry], fails: str
+) -> Iterator[Concern]:
+    kept = dict.fromkeys(each["node"] for each in failing)
+    others = dict.fromkeys(each["node"] for each in passing if each["node"] not in kept)
+    if kept and others:
+        first = _with_subject([*others], Cause(passes))
+        second = _with_subject([*kept], Cause(fails))
+        yield Concern(Level.WARNING, f"the nodes differ: {first}, but {second}")
 
 
 def full(nodes: Iterable[NodeEntry]) -> Iterator[Concern]:

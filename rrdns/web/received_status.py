@@ -49,6 +49,7 @@ def read_node(sent: Json) -> NodeEntry:
         "in_rotation": True,
         "full": False,
         "flapping": False,
+        "new": False,
         "held_out": None,
         "probed": probed,
         "failed": [kind for kind, each in checks.items() if each.get("state") == Verdict.DOWN],
@@ -75,6 +76,7 @@ def _result(sent: Json | None, kind: str) -> ResultEntry | None:
         "tls": None,
         "cannot_tell": sent["result"] in _CANNOT_TELL,
         "by_memory": False,
+        "repeated": False,
         "dead_milter": False,
     }
     return cast("ResultEntry", {**defaults, **sent})

@@ -7,7 +7,18 @@ explains fails the simulation. docs/health.md has the same rows for operators.
 from collections.abc import Callable
 from typing import NamedTuple
 
-from simulation.conditions import HARM, POLICIES, REFUSED, SILENT, SLOW, WORKING, replies_of
+from simulation.conditions import (
+    HARM,
+    POLICIES,
+    REFUSED,
+    SAMPLES,
+    SILENT,
+    SLOW,
+    WORKING,
+    Effect,
+    effect_of,
+    replies_of,
+)
 from simulation.setups import tier_of
 
 
@@ -29,13 +40,30 @@ def _meets(world, node, *names):
     return all(node.met_by(server).intersection(names) for server in world.setup.servers)
 
 
-def _has_witness(world):
-    """Return whether some server can see a node pass the whole transaction check."""
-    return any(
-        node.met_by(server) <= {"no-scanner", "agent-blocked", "agent-drain", "stuck-queue"}
-        for node in world.nodes
-        for server in world.setup.servers
-    )
+def _has_witness(world, node, step):
+    """Return whether some server sees another node pass a step, in a way that counts against one.
+
+    IPv6 counts unless another node rejects the check over IPv4 too. A node that rejects no sample
+    counts only against an after-queue node that is known as such.
+    """
+    others = [each for each in world.nodes if each != node]
+    is_after_queue = "after-queue" in node.names and node.known_to
+    needed = {step, "gtube"} if step == "control" and not is_after_queue else {step}
+    for server in world.setup.servers:
+        for family in ["ipv4", "ipv6"] if "ipv6" in world.setup.has else ["ipv4"]:
+            seen = {each: each.seen_by(server, world.setup, family) for each in others}
+            if any(
+                needed <= it.passed and not _misses(one, server, it) for one, it in seen.items()
+            ):
+                return True
+            if step not in SAMPLES and any(step in each.failed for each in seen.values()):
+                break
+    return False
+
+
+def _misses(node, server, seen):
+    """Return whether a node accepts a sample that it should reject, so that it fails its check."""
+    return any(node.is_new or not node.always_fails(server, name) for name in seen.failed)
 
 
 def _new_policy(world, node):
@@ -50,11 +78,26 @@ def _never_accepted(world, node):
     return "default" in world.setup.has and "bounces-rcpt" in node.names and is_unknown
 
 
+def _is_hidden(names, policies):
+    """Return whether a node's faults change no reply that its policies let the checks see."""
+    faults = {name for name in names if effect_of((name,)) is not Effect.NONE} | {"agent-drain"}
+    return bool(names.intersection(policies)) and _visible(names) == _visible(names - faults)
+
+
+def _visible(names):
+    """Return the first reply that ends or fails the transaction, and the agent's reply."""
+    replies = replies_of(names)
+    steps = (step for step in WORKING if replies[step] != WORKING[step] and step != "agent")
+    return next(((step, replies[step]) for step in steps), None), replies["agent"]
+
+
 def _behind_a_policy(world, node):
     def is_hidden(one):
         # A filter that rejects everything for SPF does not show its dead scanner.
         policies = (*POLICIES, "spf") if "dead-scanner" in one.names else POLICIES
-        return not one.works and _meets(world, one, *policies)
+        return not one.works and all(
+            _is_hidden(one.met_by(server), policies) for server in world.setup.servers
+        )
 
     is_second_choice = node.disturbs("ns1") or tier_of(world.setup, node.number) > 1
     is_displaced = node.works and is_second_choice and any(map(is_hidden, world.nodes))
@@ -62,15 +105,38 @@ def _behind_a_policy(world, node):
 
 
 def _no_witness(world, node):
-    bounces = "bounces-rcpt" if "default" in world.setup.has else "bounces-data"
-    return bounces in node.names and not _has_witness(world)
+    if "default" in world.setup.has:
+        return "bounces-rcpt" in node.names and not _has_witness(world, node, "rcpt")
+    return "bounces-data" in node.names and not _has_witness(world, node, "control")
+
+
+def _is_like_most(world, node, step):
+    """Return whether a node has never passed a step, as have more nodes than now pass it."""
+
+    def holds(server):
+        alike = [one for one in world.nodes if (server, step) in one.failed - one.proved]
+        passing = [one for one in world.nodes if step in one.seen_by(server, world.setup).passed]
+        return node in alike and len(alike) > max(1, sum(one.effect not in HARM for one in passing))
+
+    return any(map(holds, world.setup.servers))
+
+
+def _broken_majority(world, node):
+    steps = {"bounces-data": "control", "dead-filter": "gtube"}
+    return any(_is_like_most(world, node, steps[name]) for name in node.names.intersection(steps))
 
 
 def _never_filtered(world, node):
     if "after-queue" in node.names:
         return "dead-filter" in node.names
-    has_dead_filter = "dead-filter" in node.names and not _has_witness(world)
+    has_dead_filter = "dead-filter" in node.names and not _has_witness(world, node, "gtube")
     return not node.known_to and (has_dead_filter or "dead-scanner" in node.names)
+
+
+def _undeclared(world, node):
+    # Property 6 protects such nodes while they are unchanged, and the majority.
+    has_filter = any("gtube" in each.passed_ever for each in world.nodes)
+    return node.works and "after-queue" in node.names and has_filter
 
 
 def _first_seen_rejecting(_, node):
@@ -113,7 +179,13 @@ LOOKALIKES = (
               "two-nodes banned:1 bounces-data:2", _no_witness),
     Lookalike("A node's scanner, or without a witness its filter, is dead from the start.",
               "it has no scanner, or filters after the queue", "kept, with a warning",
-              "samples add-dead-scanner", _never_filtered),
+              "samples dead-scanner:1 rebuild@ns1", _never_filtered),
+    Lookalike("A node bounces mail or has a dead filter from the start, and most reply as it does.",
+              "the sender fails SPF, or they filter after the queue", "kept, with a warning",
+              "spf bounces-data:1 end-spf:2", _broken_majority),
+    Lookalike("An after-queue node has samples, and it or most others have rejected them.",
+              "its filter is dead", "removed, until `samples: []`",
+              "fleet-after-queue end-after-queue:2-12", _undeclared),
     Lookalike("An after-queue node with samples rejects everything at first, and is repaired.",
               "the sender failed SPF, and the filter has died", "removed, until `node reset`",
               "after-queue bounces-data:1 rebuild@ns1 repair", _first_seen_rejecting),

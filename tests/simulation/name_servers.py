@@ -17,8 +17,10 @@ from support.worlds.views import make_view
 
 from rrdns.features.cluster import quorum
 from rrdns.health import state as health
+from rrdns.health.fleet import Fleet
+from rrdns.health.witnesses import Undecided, compare
 from rrdns.model.rrtypes import AAAA, A
-from rrdns.model.targets import CheckKind, Family, Override, Verdict
+from rrdns.model.targets import CheckKind, Family, Override, Reason, Verdict
 from rrdns.prober.transaction_check import check_transaction
 from rrdns.selection.snapshot import make_snapshot
 from rrdns.store import verdicts
@@ -176,6 +178,7 @@ class Simulator:
         self._after_event = {}
         self._after_check = {}
         self._after_result = {}
+        self._fleets, self._awaited = {}, ()
 
     def happen(self, before, event):
         """Return the moment just after an event."""
@@ -205,6 +208,7 @@ class Simulator:
             for kind in target.settings.intervals
         ]
         agenda = sorted((_FIRST_RUN_SECONDS[check[2]], n) for n, check in enumerate(checks))
+        self._fleets = {server: (Fleet(), {}) for server in moment.states}
         while agenda[0][0] < seconds:
             elapsed, number = agenda[0]
             server, target, kind, conditions = checks[number]
@@ -213,10 +217,41 @@ class Simulator:
             known = self._after_check.get((id(old), kind, conditions, now))
             new, pace, _ = known or await self._check(moment, *checks[number], now, elapsed)
             states[target.key] = new
+            if new.suspicion and kind is CheckKind.TRANSACTION:
+                new, pace = self._compare(moment, server, target, now, elapsed)
+                states[target.key] = new
             if new.assessment.verdict is not old.assessment.verdict:
                 self._note_outvoted(moment, target.settings, now)
             heapq.heapreplace(agenda, (elapsed + pace, number))
+            if self._awaited:
+                hurried = {(server, each, kind) for each in self._awaited}
+                soon, self._awaited = elapsed + health.COMPARE_SECONDS / 2, ()
+                agenda = sorted(
+                    (min(at, soon) if checks[n][:3] in hurried else at, n) for at, n in agenda
+                )
         return moment
+
+    def _fleet(self, moment, server):
+        fleet, noted = self._fleets[server]
+        for number, targets in moment.targets(server).items():
+            for target in targets:
+                if (state := moment.states[server][target.key]) is not noted.get(target.key):
+                    noted[target.key] = state
+                    fleet.note(f"n{number}", target, state)
+        return fleet
+
+    def _compare(self, moment, server, target, now, elapsed):
+        """Return a suspect's new state, and the seconds until its next run."""
+        state = moment.states[server][target.key]
+        outcome = compare(target, state, self._fleet(moment, server), now)
+        if isinstance(outcome, Undecided):
+            self._awaited = outcome.awaited
+            return state, health.COMPARE_SECONDS
+        key = id(state), now, outcome.reason, outcome.missed, outcome.memory == state.memory
+        if key not in self._after_result:
+            kind = CheckKind.TRANSACTION
+            self._after_result[key] = _stepped(state, target, kind, outcome, now, elapsed)
+        return self._after_result[key][:2]
 
     def _note_outvoted(self, moment, settings, now):
         for server, key in list(moment.outvoted()):
@@ -226,29 +261,31 @@ class Simulator:
 
     async def _check(self, moment, server, target, kind, conditions, now, elapsed):
         """Run one check; return the new state, the seconds until its next run, and the old one."""
-        states, settings, compared = moment.states[server], target.settings, []
-        state, result = states[target.key], None
-
-        def other_nodes():
-            compared.append(True)
-            others = (each for each in moment.targets(server).values() if target not in each)
-            return {other: states[other.key] for each in others for other in each}
-
+        state, result = moment.states[server][target.key], None
         asyncio.get_running_loop().virtual.now = now
         if kind is CheckKind.FAST:
             result = await self._network.probe(target)
         elif kind is CheckKind.AGENT:
             result = await self._network.check_agent(target)
-        elif state.fast.verdict is not Verdict.DOWN or state.fast.successes:
-            result = await check_transaction(target, state, None, other_nodes)
+        elif state.is_reachable and not state.suspicion:
+            result = await check_transaction(target, state, None, None)
         known, key = self._after_check, (id(state), kind, conditions, now)
-        if compared:
-            known, key = self._after_result, (id(state), repr(result), now)
-        if key not in known:
-            new = state if result is None else health.step(state, kind, result, now, settings)
-            new = health.expired(new, now, settings) if new.fast.is_local else new
-            pace = health.next_seconds(new, kind, settings)
-            if not new.checks[kind].is_confirming:
-                pace = max(pace, min(elapsed, _LONGEST_PACE_SECONDS))
-            known[key] = new, pace, state
+        if result and result.reason is Reason.STALLS:
+            # This result depends on the other nodes.
+            result = await check_transaction(target, state, None, self._fleet(moment, server))
+            known, key = self._after_result, (id(state), now, result.reason)
+        if result and result.suspected:
+            known[key] = health.suspected(state, result, now), None, state
+        elif key not in known:
+            known[key] = _stepped(state, target, kind, result, now, elapsed)
         return known[key]
+
+
+def _stepped(state, target, kind, result, now, elapsed):
+    settings = target.settings
+    new = state if result is None else health.step(state, kind, result, now, settings)
+    new = health.expired(new, now, settings) if new.fast.is_local else new
+    pace = health.next_seconds(new, kind, settings)
+    if not new.checks[kind].is_confirming:
+        pace = max(pace, min(elapsed, _LONGEST_PACE_SECONDS))
+    return new, pace, state

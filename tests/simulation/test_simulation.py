@@ -57,6 +57,16 @@ SITUATIONS = {
         ("default-ipv6 no-route:all add-off", {1, 2, 3}),
     "a reset ends the removal for a new policy":
         ("default no-postmaster:1 reset:1", {1, 2, 3}),
+    "a node with a stuck queue greets late, and the other has banned the name server":
+        ("agent +stuck-queue:1 banned:2 +greets-late:1", {2}),
+    "a new node bounces mail while another node defers it":
+        ("two-nodes defers:1 add-bounces-data", {2}),
+    "a node with a dead scanner is added while the others are off":
+        ("two-nodes add-off off:all dead-scanner:3 end-off:3 end-off:all", {1, 2}),
+    "one of an unchanged majority reboots":
+        ("spf end-spf:1 off:2", {1, 3}),
+    "a witness reboots beside nodes that have bounced mail from the start":
+        ("samples add bounces-data:1-2 rebuild@ns1 off:3", {4}),
     # The properties would allow other answers here. Each row shows what one special case is for.
     "a passing fault hits only the virus that a node normally accepts":
         ("no-scanner rejects-by-chance:1 +end-rejects-by-chance:1", {1, 2, 3}),
@@ -153,13 +163,15 @@ async def test_a_flapping_balancer_is_held_out_while_its_fallback_works(network)
 
 @in_virtual_time
 async def test_a_wrong_rule_is_reported_with_its_shortest_sequence(network, monkeypatch):
-    monkeypatch.setattr("rrdns.health.witnesses.is_witness", lambda *_: False)
+    monkeypatch.setattr("rrdns.health.witnesses._finding", lambda *_, **__: False)
     search = Search("samples", network)
     await search.judge(("off:2", "end-off:2", "bounces-data:1", "restart@ns1"))
     await search.shorten()
-    assert search.report() == [
+    assert sorted(search.report()) == [
         'make simulate ARGS="samples bounces-data:1"'
-        "  # property 2: returned beside a sound node: the mail bounces"
+        "  # property 2: returned beside a sound node: the mail bounces",
+        'make simulate ARGS="samples bounces-data:1"'
+        "  # property 7: a node that has begun to do harm is kept",
     ]
 
 

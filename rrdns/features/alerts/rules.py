@@ -143,8 +143,8 @@ RULES: Final = (
         "RrdnsControlRejected", "page", "20s",
         f'rrdns_check_warning{{warning="control_rejected"}} == 1 {_NOT_DRAINED}',
         _NODE + " rejects harmless test mail, so real mail may bounce",
-        "The node has begun to reject the control message or postmaster. No other node accepts"
-        " it, so none is removed from DNS. Send a real message now. If it arrives, the nodes"
+        "The node has begun to reject the control message or postmaster. No witness shows that it"
+        " is broken, so it stays in DNS. Send a real message now. If it arrives, the nodes"
         " reject only the check: look at block lists, and at its sender's SPF and DMARC records.",
         "troubleshooting.md#a-check-has-a-warning", unsure=_UNCHECKED, shared=True,
     ),
