@@ -10,6 +10,7 @@ import os
 import pwd
 import stat
 from collections.abc import Iterable
+from contextlib import suppress
 from pathlib import Path
 
 import rrdns
@@ -70,6 +71,14 @@ def become(name: str, *, directories: Iterable[str], readable: Iterable[str]) ->
     for file in readable:
         if not os.access(file, os.R_OK):
             _log.warning("event=unreadable %s cannot read %s: a reload will be refused", name, file)
+
+
+def create_as_root(directory: Path, mode: int) -> None:
+    """Create a missing directory for a server that stays root; other users create nothing."""
+    # The component that needs the directory reports that it is missing.
+    with suppress(OSError):
+        if os.getuid() == 0 and _is_safe(directory.parent):
+            directory.mkdir(mode=mode, parents=True)
 
 
 def renounce() -> None:

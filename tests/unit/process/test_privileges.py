@@ -50,3 +50,17 @@ def test_root_gives_away_no_directory_that_others_can_lead_elsewhere(
         privileges._give(above / "state", user)
     assert not [*ours.iterdir(), *theirs.glob("new"), *theirs.glob("state"), *shared.glob("state")]
     assert caplog.text.count("event=not_made") == 5
+
+
+def test_only_root_creates_a_directory_and_not_below_that_of_another_user(tmp_path, monkeypatch):
+    if os.getuid() != 0:
+        missing("creating the directories needs root")
+    state = tmp_path / "new" / "state"
+    privileges.create_as_root(state, 0o700)
+    privileges.create_as_root(state, 0o755)
+    assert state.stat().st_mode & 0o777 == 0o700
+    os.chown(state, 12345, -1)
+    privileges.create_as_root(state / "refused", 0o700)
+    monkeypatch.setattr(os, "getuid", lambda: 12345)
+    privileges.create_as_root(tmp_path / "refused", 0o700)
+    assert not list(tmp_path.rglob("refused"))

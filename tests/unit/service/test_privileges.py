@@ -17,6 +17,8 @@ async def test_the_user_gets_the_directories_that_the_server_writes(
 ) -> None:
     became: list[tuple[str, dict[str, object]]] = []
     monkeypatch.setattr(privileges, "become", lambda user, **given: became.append((user, given)))
+    created: list[str] = []
+    monkeypatch.setattr(privileges, "create_as_root", lambda path, _: created.append(str(path)))
     server = SimpleNamespace(user=None, control="/run/rrdns/control.sock", state_directory=state)
     publisher: Any = SimpleNamespace(config=SimpleNamespace(server=server))
     reloads: Any = SimpleNamespace(files={"rrdns.yaml": None})
@@ -26,4 +28,5 @@ async def test_the_user_gets_the_directories_that_the_server_writes(
         assert became == []
         server.user = "dns"
         await part.start(stack)
+    assert created == written
     assert became == [("dns", {"directories": written, "readable": {"rrdns.yaml": None}})]
