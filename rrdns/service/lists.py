@@ -69,10 +69,15 @@ class DomainLists(Component):
     - `completions` are functions that features register. They add zones and records that do not
       come from files to each loaded configuration.
     - `files` returns the on-disk store for lists, or None.
+    - `is_saving_optional` is passed to `SavedLists`.
     """
 
     def __init__(
-        self, loaded: LoadResult, publisher: Publisher, files: Callable[[], ListFiles | None]
+        self,
+        loaded: LoadResult,
+        publisher: Publisher,
+        files: Callable[[], ListFiles | None],
+        is_saving_optional: Callable[[], bool] = lambda: False,
     ) -> None:
         self.lists: Lists = loaded.lists
         self.changing = asyncio.Lock()
@@ -82,6 +87,7 @@ class DomainLists(Component):
         self._held_since = time.time()
         self._publisher = publisher
         self._make_files = files
+        self._is_saving_optional = is_saving_optional
         self.kept_lists = SavedLists(None)
         self._following: dict[str, ListSource] = {}
         self._held: dict[str, DomainMap] = {}
@@ -91,7 +97,7 @@ class DomainLists(Component):
 
     async def start(self, stack: AsyncExitStack) -> None:
         """Activate the saved lists and start fetching new ones; `self.first` awaits the fetches."""
-        self.kept_lists = SavedLists(self._make_files(), self._reread_api)
+        self.kept_lists = SavedLists(self._make_files(), self._reread_api, self._is_saving_optional)
         stack.push_async_callback(self._close)
         for work in (self._note_good, self._keep_again):
             task = asyncio.create_task(work(), name=work.__name__)
@@ -264,6 +270,9 @@ class DomainLists(Component):
             # get such domains back from the fetch after a reload.
             if active is None or (source.name == API and self.left_out):
                 text = await self.kept_lists.text(former, config)
+        elif source.name == API:
+            # There is no file yet. The attempt to read it starts the watch for a restored one.
+            text = await self.kept_lists.text(API, config)
         if text is not None:
             return await self._from_text(source, config, text, is_late=is_late)
         if active is not None:

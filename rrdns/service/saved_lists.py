@@ -30,12 +30,17 @@ class SavedLists:
     - `keep_again` retries failed writes and rewrites lost files.
     - `reread` is called when another program has repaired or replaced the API's file, or has
       removed it while it was unreadable.
+    - `is_saving_optional` returns whether a change through the API may be applied unsaved.
     """
 
     def __init__(
-        self, files: ListFiles | None, reread: Callable[[], Awaitable[None]] | None = None
+        self,
+        files: ListFiles | None,
+        reread: Callable[[], Awaitable[None]] | None = None,
+        is_saving_optional: Callable[[], bool] = lambda: False,
     ) -> None:
         self._files = files
+        self._is_saving_optional = is_saving_optional
         self._reread = reread
         # The full text of the API's domain list. It is kept only while the list has domains that
         # the configuration cannot serve, so that saving the list does not lose them.
@@ -151,12 +156,15 @@ class SavedLists:
         self._watch(files, source)
         change = change_text(*changes)
         retained = self._api_text if source == API else None
-        if source in self._late or not files.append(source, change):
+        is_deferred = source == API and self._is_saving_optional()
+        if is_deferred:
+            self._late.add(source)
+        elif source in self._late or not files.append(source, change):
             whole = self._whole_text(source, changed, config)
             files.replace(source, whole if retained is None else [*whole, change])
         if retained is not None:
             retained.append(change)
-        return True
+        return not is_deferred
 
     async def keep(
         self, source: str, domains: DomainMap, config: Config, changes: Changes | None = None

@@ -121,7 +121,12 @@ class Service:
         self.publisher = publisher = Publisher(config, inputs, self._adopt)
         zone_serials = ZoneSerials(publisher, known_serials)
         self._state_directory = state_directory = StateDirectory(publisher)
-        self.domain_lists = DomainLists(loaded, publisher, partial(state_directory.file, ListFiles))
+        self.domain_lists = DomainLists(
+            loaded,
+            publisher,
+            partial(state_directory.file, ListFiles),
+            lambda: state_directory.is_optional,
+        )
         self.reloads = Reloads(
             loaded, publisher, self.domain_lists, self._notify_systemd, features.load_for
         )

@@ -10,7 +10,13 @@ from rrdns.model.state_files import StateFileProblem
 from rrdns.service.component import Component
 from rrdns.service.publisher import Publisher
 from rrdns.store.guard import problems_in, release
-from rrdns.store.state_directory import held, open_directory, write_error
+from rrdns.store.state_directory import (
+    held,
+    is_unprepared_default,
+    open_directory,
+    unwritable_message,
+    write_error,
+)
 
 _log = logging.getLogger("rrdns.store")
 
@@ -18,10 +24,15 @@ File = TypeVar("File")
 
 
 class StateDirectory(Component):
-    """Owns the state directory; `directory` is None before startup, or if no state is saved."""
+    """Owns the state directory; `directory` is None before startup, or if no state is saved.
+
+    `is_optional` is true until the operator has prepared the default directory. Meanwhile, no
+    change is refused because it cannot be saved.
+    """
 
     def __init__(self, publisher: Publisher) -> None:
         self.directory: Path | None = None
+        self.is_optional = False
         self._publisher = publisher
         self._lock = ExitStack()
         self._write_error: OSError | None = None
@@ -35,6 +46,7 @@ class StateDirectory(Component):
             stack.callback(self._lock.close)
             self._hold(self.directory)
             self._write_error = write_error(self.directory)
+            self.is_optional = is_unprepared_default(self.directory, self._write_error)
 
     def inspect(self) -> None:
         """Lock the state directory again if it was replaced on disk. This blocks."""
@@ -43,6 +55,7 @@ class StateDirectory(Component):
             self._hold(self.directory)
         if self.directory is not None and self._write_error is not None:
             self._write_error = write_error(self.directory)
+            self.is_optional &= self._write_error is not None
 
     def _hold(self, directory: Path) -> None:
         # The lock keeps the directory open, so a directory that replaces it cannot get the same
@@ -56,6 +69,10 @@ class StateDirectory(Component):
         if self.directory is None:
             return ()
         problems, error = problems_in(self.directory), self._write_error
+        if error is not None and self.is_optional:
+            # Every file fails for the same reason, so report only the directory.
+            message = unwritable_message(self.directory, error)
+            return (StateFileProblem(".", "unwritable", message),)
         if error is None or any(each.problem == "unwritable" for each in problems):
             return problems
         # The directory was not writable at the start, and no file has been written since.

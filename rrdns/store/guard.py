@@ -65,6 +65,9 @@ class Guard:
         # parsing the same damaged file again.
         self._damage: tuple[_Stamp | None, Exception] | None = None
         self._needs_rewrite = self._needs_reread = False
+        # Whether the owner started without the file and has not written it since. A file that then
+        # appears, for example with a late mount, holds state that is not in memory.
+        self._started_without = False
         self._damaged_copies: dict[Path, str] = {}
 
     @property
@@ -89,6 +92,7 @@ class Guard:
             self._read, self._log_event = read, log_event
             self._needs_reread = False
             stamp = _stamp(self.path)
+            self._started_without = stamp is None and self._stamp is None
             try:
                 content = self._read_if_present(read)
             except Exception as error:
@@ -103,7 +107,7 @@ class Guard:
 
     @contextmanager
     def writing(self, read: Callable[[], object] | None = None) -> Iterator[None]:
-        """Wrap a write. Raises UnreadableFileError if it would destroy an unreadable file.
+        """Wrap a write. Raises UnreadableFileError if it would destroy content that was not read.
 
         `read` verifies a file that may never have been loaded.
         """
@@ -112,11 +116,17 @@ class Guard:
             self._protect()
             if self.read_error is not None:
                 raise UnreadableFileError(errno.EIO, self._unreadable_message())
+            if self._started_without and self._stamp is not None:
+                if self.reread is not None:
+                    message = "the file has just appeared and has not been read yet"
+                    raise UnreadableFileError(errno.EAGAIN, message)
+                self._set_aside("it was not available at startup")
             try:
                 yield
             finally:
                 if self.read_error is None:
                     self._stamp = _stamp(self.path)
+                    self._started_without &= self._stamp is None
 
     def inspect(self) -> None:
         """Check whether the file has changed or is damaged; `follow_up` acts on the result."""

@@ -15,29 +15,40 @@ _held: set[int] = set()
 
 
 def open_directory(directory: str | None) -> Path | None:
-    """Return the directory for the state files, or None if no state is kept.
+    """Return the directory for the state files, or None if none is configured.
 
     An unusable directory is logged, but the server still starts: existing files can be read, and
-    every later write is attempted. No state is kept if the default directory is missing, or if it
-    is both empty and unwritable.
+    every later write is attempted.
     """
     if directory is None:
         return None
     path = Path(directory)
     if (error := write_error(path)) is not None:
-        advice = (
-            "create the directory and let this user write to it, or set it to null to save no state"
-        )
-        message = f"cannot write to server.state_directory {path}: {error.strerror}; {advice}"
-        if (
-            isinstance(error, FileNotFoundError | PermissionError)
-            and directory == DEFAULT_STATE_DIRECTORY
-            and not _may_hold_state(path)
-        ):
+        message = unwritable_message(path, error)
+        if is_unprepared_default(path, error):
             _log.warning("event=nothing_kept: no state will be saved across restarts: %s", message)
-            return None
-        _log.error("event=state_directory_trouble: no state is saved across restarts: %s", message)
+        else:
+            _log.error(
+                "event=state_directory_trouble: no state is saved across restarts: %s", message
+            )
     return path
+
+
+def unwritable_message(directory: Path, error: OSError) -> str:
+    """Return the cause and the remedy for a state directory that cannot be written."""
+    return (
+        f"cannot write to server.state_directory {directory}: {error.strerror}; create the"
+        " directory and let this user write to it, or set it to null to save no state"
+    )
+
+
+def is_unprepared_default(directory: Path, error: OSError | None) -> bool:
+    """Return whether this is the default directory, and is missing or both empty and unwritable."""
+    return (
+        isinstance(error, FileNotFoundError | PermissionError)
+        and str(directory) == DEFAULT_STATE_DIRECTORY
+        and not _may_hold_state(directory)
+    )
 
 
 def write_error(directory: Path) -> OSError | None:

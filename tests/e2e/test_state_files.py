@@ -9,7 +9,7 @@ import dns.message
 import dns.query
 import pytest
 from support.machines.ports import free_port
-from support.machines.programs import require_program
+from support.machines.programs import missing, require_program
 from support.servers.control import Control
 from support.servers.serving import fetch, rrdns, serving
 from support.waiting import wait_until
@@ -331,3 +331,36 @@ def test_a_missing_directory_is_reported_until_it_is_back(filled):
         filled.wait_for({})
     with serving(filled.path):
         assert filled.answered() == DOMAINS
+
+
+def test_root_creates_the_directories(site):
+    if os.getuid() != 0:
+        missing("creating the directories needs root")
+    site.state.rmdir()
+    site.path.write_text(site.path.read_text().replace("control.sock", "run/control.sock"))
+    with serving(site.path):
+        assert rrdns("-c", str(site.path), "node", "down", "node1").returncode == 0
+        assert (site.state / "overrides.json").exists()
+
+
+@pytest.mark.parametrize(
+    "obstruct", [Path.touch, lambda path: path.symlink_to("unmounted")], ids=["file", "missing"]
+)
+def test_the_state_in_a_directory_that_appears_late_is_preserved(filled, obstruct):
+    late = filled.state.rename(filled.directory / "late")
+    history, keys = (late / "history.json").read_bytes(), set(late.glob("keys/*"))
+    obstruct(filled.state)
+    with serving(filled.path):
+        assert rrdns("-c", str(filled.path), "status", "--check").returncode != 0
+        assert "rrdns_state_file_problem{" in fetch(f"http://127.0.0.1:{filled.http}/metrics")
+        assert not filled.control.put("node2", "up")["kept"]
+        (link := filled.directory / "link").symlink_to(late)
+        link.replace(filled.state)
+        wait_until(lambda: filled.answered() == DOMAINS, 60, "the saved domains")
+        wait_until(lambda: filled.ask("example.com", "DNSKEY"), 60, "the saved key")
+        wait_until(lambda: set(filled.problems().values()) == {"set_aside"}, 60, "the writes")
+    assert [copy.read_bytes() for copy in late.glob("history.json.bad-*")] == [history]
+    assert set(late.glob("keys/*")) == keys
+    with serving(filled.path):
+        assert filled.answered() == DOMAINS
+        assert len(filled.control.status()["overrides"]) == 2

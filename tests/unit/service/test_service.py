@@ -175,12 +175,20 @@ async def test_verdicts_survive_a_restart(stage: Stage) -> None:
         assert await stage.addresses() == {"127.0.4.1"}
 
 
-async def test_the_default_state_directory_may_be_missing(
+async def test_the_default_state_directory_is_reported_until_it_exists(
     stage: Stage, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
     stage.write("127.0.4.1", check="none")
-    directory = str(stage.path.parent / "missing")
-    monkeypatch.setattr("rrdns.store.state_directory.DEFAULT_STATE_DIRECTORY", directory)
-    async with stage.running(state_directory=directory):
-        assert rcode(await stage.ask()) == 0
-    assert "no state will be saved across restarts" in caplog.text
+    stage.path.write_text(stage.path.read_text() + "  - {api: true}\n")
+    directory = stage.path.parent / "missing"
+    monkeypatch.setattr("rrdns.store.state_directory.DEFAULT_STATE_DIRECTORY", str(directory))
+    monkeypatch.setattr("rrdns.service.privileges.create_as_root", lambda *_: None)
+    async with stage.running(state_directory=str(directory)) as service:
+        added = await service.domains.add(["new.test"], None)
+        assert "will not survive a restart" in added.warnings[0]
+        assert [each[:2] for each in service.state_files()] == [(".", "unwritable")]
+        directory.mkdir()
+        await until(lambda: not service.state_files(), "the use of the directory")
+    assert "event=nothing_kept" in caplog.text
+    async with stage.running(state_directory=str(directory)):
+        assert rcode(await stage.ask("new.test.", "MX")) == 0

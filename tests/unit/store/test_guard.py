@@ -9,7 +9,7 @@ import pytest
 from rrdns.store.guard import UnreadableFileError, guard, problems_in
 from rrdns.store.json_files import restored, write_json
 from rrdns.store.serials import SerialFile, Serials
-from rrdns.store.state_directory import open_directory
+from rrdns.store.state_directory import is_unprepared_default, write_error
 
 
 def problems(directory):
@@ -92,4 +92,32 @@ def test_the_default_directory_of_another_user_is_not_taken_for_empty(tmp_path, 
     (tmp_path / "overrides.json").touch()
     monkeypatch.setattr("rrdns.store.state_directory.DEFAULT_STATE_DIRECTORY", str(tmp_path))
     monkeypatch.setattr(Path, "write_bytes", refuse)
-    assert open_directory(str(tmp_path)) == tmp_path
+    assert not is_unprepared_default(tmp_path, write_error(tmp_path))
+
+
+def appear_late(path):
+    assert restored(path, dict) is None
+    with pytest.raises(FileNotFoundError):
+        write_json(path, {})
+    path.parent.mkdir()
+    path.write_text('{"format": 1, "old": 1}')
+
+
+def test_a_file_that_appears_late_is_set_aside_before_the_first_write(tmp_path):
+    appear_late(path := tmp_path / "state/a.json")
+    write_json(path, {})
+    write_json(path, {})
+    assert [restored(copy, dict) for copy in path.parent.glob("*.bad-*")] == [{"old": 1}]
+    assert problems(path.parent) == [("a.json", "set_aside")]
+
+
+async def test_a_file_that_appears_late_is_not_written_until_its_owner_has_read_it(tmp_path):
+    async def reread():
+        write_json(path, {**restored(path, dict), "new": 2})
+
+    appear_late(path := tmp_path / "state/a.json")
+    guard(path).reread = reread
+    with pytest.raises(UnreadableFileError):
+        write_json(path, {"new": 2})
+    await guard(path).follow_up()
+    assert restored(path, dict) == {"old": 1, "new": 2}

@@ -79,7 +79,7 @@ def test_without_the_default_one_the_server_does(
     monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
     failing(monkeypatch, errno.EACCES)
-    assert open_directory(DEFAULT_STATE_DIRECTORY) is None
+    assert open_directory(DEFAULT_STATE_DIRECTORY) == Path(DEFAULT_STATE_DIRECTORY)
     (record,) = caplog.records
     assert record.levelno == logging.WARNING
     assert "no state will be saved across restarts" in record.getMessage()
