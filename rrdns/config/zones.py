@@ -22,6 +22,7 @@ from rrdns.model.zones import Contents, RRset, Soa
 _HOSTMASTER = b"\x0ahostmaster"
 # The default SOA expire time of signed zones. It must be shorter than the signatures' validity.
 _SIGNED_EXPIRE_SECONDS = 7 * 86400
+NO_RECORDS = "this zone file has no records: restore them, or remove the zone's key `file`"
 
 
 class FileRecords(Protocol):
@@ -230,6 +231,9 @@ class ZoneMaker:
     def _file_records(self, apex: Name, model: ZoneModel, file: ZoneFile, rrsets: Rrsets) -> None:
         found, problems = self.parse_zone_file(file.text, file.shown, apex, model.ttl)
         self.report.problems.extend(problems)
+        if not found and not problems:
+            # Not an error: the file may be a placeholder, or hold only temporary records.
+            self.report.warning(Place(file.shown, 1, 1), NO_RECORDS)
         for item in found:
             place = Place(file.shown, item.line, 1)
             owner = prefix(item.owner, apex)

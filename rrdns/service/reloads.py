@@ -28,6 +28,8 @@ from rrdns.service.accepted_zones import with_kept_zones
 from rrdns.service.component import Component
 from rrdns.service.lists import DomainLists
 from rrdns.service.publisher import Publisher
+from rrdns.web.concerns import Concern, Level
+from rrdns.web.feature_status import FeatureStatus
 from rrdns.web.view import ReloadResult, ReloadState
 
 if TYPE_CHECKING:
@@ -86,6 +88,7 @@ class Reloads(Component):
         self.counts = Counts.of(loaded.config)
         self.zone_files, self.broken_zones = loaded.zone_files, loaded.broken_zones
         self.cache = without_zones(loaded.cache)
+        self._empty_files = self._accepted_empty_files = loaded.empty_zone_files
         self._publisher = publisher
         self._domain_lists = domain_lists
         self._notify_systemd = notify_systemd
@@ -106,6 +109,21 @@ class Reloads(Component):
     def adopt(self, config: Config) -> None:
         """Start or stop watching the files."""
         self._watcher.set_watching(config.server.watch)
+
+    def status(self) -> FeatureStatus:
+        """Name each empty zone file; one that became empty after startup is a warning.
+
+        Nobody sees the output of a reload that a signal or the watcher has started.
+        """
+        concerns = []
+        for file in sorted(self._empty_files):
+            text = f"the zone file {file} has no records"
+            if file in self._accepted_empty_files:
+                concerns.append(Concern(Level.OK, text))
+            else:
+                advice = "restore them or, if that is intended, run: rrdns reload --accept"
+                concerns.append(Concern(Level.WARNING, f"{text}: {advice}"))
+        return FeatureStatus({}, concerns=concerns)
 
     def take_kept_zones(self) -> Mapping[str, KnownFile]:
         """Return the zone files that startup found in the cache, and drop the reference to them."""
@@ -182,6 +200,11 @@ class Reloads(Component):
         self.counts = Counts.of(loaded.config)
         self.zone_files, self.broken_zones = loaded.zone_files, loaded.broken_zones
         self.cache = without_zones(loaded.cache)
+        self._empty_files = loaded.empty_zone_files
+        if accept is EVERYTHING:
+            self._accepted_empty_files = self._empty_files
+        else:
+            self._accepted_empty_files &= self._empty_files
         log_problems(loaded.problems)
         return loaded
 

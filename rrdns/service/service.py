@@ -305,7 +305,8 @@ class Service:
     def view(self) -> View:
         """Return a snapshot of the server's current state."""
         publisher, checks = self.publisher, self.checking.checks
-        statuses = tuple(each.status() for each in (self._restart, *self.features.components))
+        reporting = (self._restart, self.reloads, *self.features.components)
+        statuses = tuple(each.status() for each in reporting)
         sources = {name: state for each in statuses for name, state in each.sources.items()}
         return View(
             config=publisher.config,

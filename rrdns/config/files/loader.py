@@ -14,6 +14,7 @@ from rrdns.config.lists.shrinking import HeldBackList, LastList, why_held_back
 from rrdns.config.resolve import Inputs, ResolveResult, referenced_files, resolve
 from rrdns.config.sources import SourceFile
 from rrdns.config.validation import ValidatedConfig, check
+from rrdns.config.zones import NO_RECORDS
 from rrdns.features.dnssec.model import SIGNED_ZONES_FILE
 from rrdns.features.domain_sources.schema import Item
 from rrdns.features.whole_zones.model import LoadCache
@@ -63,6 +64,11 @@ class LoadResult:
     stale: str | None = None
     cache: LoadCache = field(default_factory=LoadCache)
     zone_files: Mapping[str, SourceState] = field(default_factory=dict)
+
+    @property
+    def empty_zone_files(self) -> frozenset[str]:
+        """The files that zones name with their key `file`, and that have no records."""
+        return frozenset(each.file for each in self.problems if each.message == NO_RECORDS)
 
 
 def load(
