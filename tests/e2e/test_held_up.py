@@ -205,6 +205,8 @@ def test_dns_is_served_without_http_and_control_until_they_can_be_had(
     path: Path, port: int
 ) -> None:
     http, missing = free_port(), path.parent / "missing"
+    # Root would create the directory, so put a file in its place.
+    missing.touch()
     text = path.read_text().replace("http: null", f'http: "127.0.0.1:{http}"')
     path.write_text(text.replace(f"control: {path.parent}", f"control: {missing}"))
     hasty = with_constants({"rrdns.service.web._RETRY_SECONDS": 0.1})
@@ -213,6 +215,7 @@ def test_dns_is_served_without_http_and_control_until_they_can_be_had(
         server.wait_for_output("event=not_listening what=http: cannot serve HTTP on")
         server.wait_for_output("event=not_listening what=control: cannot create the control socket")
         taken.close()
+        missing.unlink()
         missing.mkdir()
         wait_until(lambda: server.output.count("event=listening") == 2, 30, "both are served")
         assert fetch(f"http://127.0.0.1:{http}/healthz") == "ok\n"
