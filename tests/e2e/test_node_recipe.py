@@ -13,6 +13,8 @@ from support.servers.nsd import nsd
 from support.servers.serving import configuration, rrdns
 from support.smtp.gateway import (
     BLOCKED,
+    COLLEAGUE,
+    CUSTOMER,
     DEADLINE_SECONDS,
     NODES,
     PARTNER,
@@ -31,6 +33,8 @@ pytestmark = pytest.mark.slow
 
 NAME_SERVERS = ("198.51.100.53", "203.0.113.53")
 SENDER = "rrdns@monitor.example.com"
+EXIM_MACRO = "/etc/exim4/conf.d/main/00_rrdns"
+EXIM_ROUTERS = "/etc/exim4/conf.d/router/050_rrdns"
 FILTERS = "rspamd amavis spamd"
 WORLD = f"""\
 $TTL 60
@@ -46,6 +50,7 @@ mail.example.net. A {PARTNER}
 53.113.0.203.in-addr.arpa. PTR ns2.example.com.
 $ORIGIN example.com.
 @ MX 10 mx1
+office MX 10 mx1
 @ TXT "v=spf1 -all"
 _dmarc TXT "v=DMARC1; p=reject"
 mx1 A {NODES["rspamd"]}
@@ -53,14 +58,14 @@ filter2 A {NODES["amavis"]}
 """
 POLICY = {
     "rspamd": {"clean": (250, "inbox"), "low": (250, "tagged"), "high": (554, None)}
-    | {"virus": (554, None), "stranger": (454, None)},
+    | {"virus": (554, None), "stranger": (454, None), "own": (250, "inbox")},
     # By default, amavis accepts a virus and quarantines it.
     "amavis": {"clean": (250, "inbox"), "low": (250, "tagged"), "high": (554, None)}
-    | {"virus": (250, None), "stranger": (454, None)},
+    | {"virus": (250, None), "stranger": (454, None), "own": (250, "inbox")},
     "exim": {"clean": (250, "inbox"), "low": (250, "tagged"), "high": (550, None)}
-    | {"virus": (550, None), "stranger": (550, None)},
+    | {"virus": (550, None), "stranger": (550, None), "own": (250, "inbox")},
     # amavis keeps the rejected spam and the virus. Two nodes share SpamAssassin's database.
-    "kept": {"quarantined": 2, "learned by rspamd": 1, "learned by SpamAssassin": 2},
+    "kept": {"quarantined": 2, "learned by rspamd": 2, "learned by SpamAssassin": 4},
 }
 
 
@@ -72,7 +77,15 @@ class Snippets:
     health: str
     files: dict[str, str]
     postfix_commands: str
+    exim_limits: str
     real_message: str
+
+    def exempt(self, acl: str) -> str:
+        """Return an Exim ACL with its rate limits and delays wrapped as the page shows."""
+        lines = {line.split()[0]: line for line in self.exim_limits.splitlines()}
+        return re.sub(
+            r"(ratelimit|delay) = (.*)", lambda old: lines[old[1]].replace("VALUE", old[2]), acl
+        )
 
 
 def snippets() -> Snippets:
@@ -91,13 +104,15 @@ def snippets() -> Snippets:
         "/etc/rspamd/local.d/classifier-bayes.conf",
         "/etc/amavis/conf.d/60-rrdns",
         "/etc/spamassassin/local.cf",
-        "/etc/exim4/conf.d/router/050_rrdns",
+        EXIM_MACRO,
+        EXIM_ROUTERS,
     )
     found = Snippets(
         zone=take("ns1 "),
         health=take("# /etc/rrdns/rrdns.yaml\n"),
         files={path: take(f"# {path}\n") for path in paths},
         postfix_commands=take("printf "),
+        exim_limits=take("ratelimit "),
         real_message=take("swaks "),
     )
     assert blocks == [], "the page has a snippet that is not tested"
@@ -111,9 +126,11 @@ def follow_the_recipe(nodes: Gateway, page: Snippets) -> None:
     nodes.shell("cd /etc/postfix; postmap domains recipients")
     for path, text in page.files.items():
         nodes.append(path, text)
-    (condition,) = re.findall(r"`(!hosts = [^`]*)`", MANUAL.read_text())
-    acl = nodes.machine.path("/etc/exim4/rcpt.acl")
-    acl.write_text(acl.read_text().replace("defer\n", f"defer\n  {condition}\n"))
+    postfix, exim = re.findall(r"`([^`\n]*!check\.example\.com[^`]*)`", MANUAL.read_text())
+    nodes.shell(f"postconf -e 'relay_domains = {postfix}'")
+    nodes.append("/etc/exim4/update-exim4.conf.conf", f"dc_relay_domains='{exim}'\n")
+    for acl in nodes.machine.path("/etc/exim4").glob("*.acl"):
+        acl.write_text(page.exempt(acl.read_text()))
     nodes.shell(page.postfix_commands)
     nodes.shell(f"systemctl restart {FILTERS} exim4")
     nodes.wait_until_listening()
@@ -130,6 +147,7 @@ def treatment(nodes: Gateway) -> dict:
             "high": message(REJECTED_PHRASE),
             "virus": message("the budget", VIRUS_PATTERN),
             "stranger": message("the budget", recipient="bob@stranger.test"),
+            "own": message("the office party", recipient=COLLEAGUE),
         }
         sent[node] = {
             kind: (nodes.send(PARTNER, (address, 25), mail), mail["Message-ID"])
@@ -225,17 +243,96 @@ def test_the_real_message_arrives(nodes: Gateway) -> None:
     assert len(nodes.delivered()) == before + 1
 
 
-def test_the_router_also_works_without_the_split_configuration(nodes: Gateway) -> None:
+def test_the_routers_also_work_without_the_split_configuration(nodes: Gateway) -> None:
     nodes.shell("cp -a /etc/exim4 /srv/unsplit; cd /srv/unsplit; sed -i s/true/false/ *.conf.conf")
     template = nodes.machine.path("/srv/unsplit/exim4.conf.template")
-    router = snippets().files["/etc/exim4/conf.d/router/050_rrdns"]
-    template.write_text(template.read_text().replace("begin routers\n", f"begin routers\n{router}"))
+    files = snippets().files
+    text = template.read_text().replace("begin routers\n", f"begin routers\n{files[EXIM_ROUTERS]}")
+    template.write_text(files[EXIM_MACRO] + text)
     routes = nodes.shell(
         "update-exim4.conf --confdir /srv/unsplit --output /srv/unsplit.conf\n"
-        f"exim4 -C /srv/unsplit.conf -bt probe@check.example.com {SENDER} amy@customer.test"
+        f"exim4 -C /srv/unsplit.conf -bt probe@check.example.com {SENDER} {CUSTOMER}\n"
+        f"exim4 -C /srv/unsplit.conf -oMa {NAME_SERVERS[0]} -v -bvs {SENDER}"
     )
     assert routes.count("is discarded") == 2
     assert "router = hubbed_hosts" in routes
+    assert "router = rrdns_sender" in routes
+
+
+def exim_session(nodes: Gateway, acl: str, client: str) -> tuple[list[int], int]:
+    """Return an ACL's reply codes to three recipients, and the seconds of delay that it asks for.
+
+    The session starts without recorded rates. With -bh, Exim reports a delay and does not wait.
+    """
+    nodes.machine.path("/srv/acl.conf").write_text(
+        f"{snippets().files[EXIM_MACRO]}spool_directory = /var/spool/exim4/acl\n"
+        f"keep_environment =\nacl_smtp_rcpt = rcpt\nbegin acl\nrcpt:\n{acl}\n"
+    )
+    mail = f"MAIL FROM:<{SENDER}>\nRCPT TO:<{CUSTOMER}>\nRSET\n"
+    replies = nodes.shell(
+        "rm -rf /var/spool/exim4/acl\n"
+        f"exim4 -C /srv/acl.conf -bh {client} <<<'HELO client.test\n{3 * mail}QUIT' 2>/srv/trace"
+    )
+    trace = nodes.machine.path("/srv/trace").read_text()
+    codes = [int(code) for code in re.findall(r"^(\d{3}) ", replies, re.MULTILINE)]
+    return codes[3::3], sum(map(int, re.findall(r"requests (\d+)-second delay", trace)))
+
+
+@pytest.mark.parametrize(
+    ("acl", "code"),
+    [
+        ("accept !LIMIT", 250),
+        ("require !LIMIT\naccept", 250),
+        ("defer LIMIT\naccept", 250),
+        ("deny LIMIT\naccept", 250),
+        ("drop LIMIT\naccept", 250),
+        ("warn LIMIT\nset acl_m0 = yes\naccept !condition = $acl_m0", 250),
+        # A discarded recipient gets 250, so the next statement must reply otherwise.
+        ("discard LIMIT\ndeny", 550),
+        ("accept DELAY", 250),
+        ("require DELAY\naccept", 250),
+        ("warn DELAY\naccept", 250),
+        ("discard DELAY", 250),
+        ("defer DELAY\naccept", 451),
+        ("deny DELAY\naccept", 550),
+        ("drop DELAY\naccept", 550),
+    ],
+)
+def test_exim_exempts_only_the_name_servers_with_each_verb(
+    nodes: Gateway, acl: str, code: int
+) -> None:
+    # The rate is smoothed over time, so a whole number would make the result depend on speed.
+    acl = acl.replace("LIMIT", "ratelimit = 1.5 / 1d / strict / $sender_address")
+    acl = acl.replace("DELAY", "delay = 20s")
+    wrapped = snippets().exempt(acl)
+    limited = exim_session(nodes, acl, PARTNER)
+    assert exim_session(nodes, wrapped, PARTNER) == limited
+    for name_server in NAME_SERVERS:
+        codes, delay_seconds = exim_session(nodes, wrapped, name_server)
+        assert (set(codes), delay_seconds) == ({code}, 0)
+        assert (codes, delay_seconds) != limited
+
+
+def test_exim_still_makes_a_callout_for_a_forged_sender(nodes: Gateway) -> None:
+    forged = message("the budget")
+    forged.replace_header("From", SENDER)
+    assert nodes.send(PARTNER, (NODES["exim"], 25), forged) == 451
+
+
+def test_exims_sender_verification_still_finds_a_dead_resolver(nodes: Gateway, probe) -> None:
+    resolver = nodes.machine.path("/etc/resolv.conf")
+    working = resolver.read_text()
+    resolver.write_text("nameserver 127.0.0.2\n")
+    try:
+        assert nodes.send(PARTNER, (NODES["exim"], 25), message("the budget")) == 451
+        status, result = probe("exim")
+    finally:
+        resolver.write_text(working)
+    assert (status, result["code"]) == (1, 451)
+    # The SPF check would also reply 451, but not every node has one.
+    assert f"sender verify defer for <{SENDER}>: host lookup" in nodes.shell(
+        "cat /var/log/exim4/mainlog"
+    )
 
 
 @pytest.mark.parametrize(

@@ -2,7 +2,8 @@
 
 It runs Debian's own services and configuration files, as three nodes: Postfix with postscreen and
 rspamd, Postfix with before-queue amavis, and Exim with spamd. Each tags spam from 5 points, rejects
-it from 15, scans for viruses, verifies domains in DNS, limits its clients and learns by itself.
+it from 15, scans for viruses, limits its clients and learns by itself. Each verifies senders and
+recipients in DNS and with callouts, and also relays for all subdomains of the operator's domain.
 """
 
 import smtplib
@@ -26,7 +27,9 @@ NODES = {"rspamd": "192.0.2.11", "amavis": "192.0.2.21", "exim": "192.0.2.31"}
 # The nodes already exempt this client from their limits.
 PARTNER = "203.0.113.25"
 BLOCKED = "203.0.113.66"
-CUSTOMER = "postmaster@customer.test"
+# Exim exempts postmaster from most of its ACL.
+CUSTOMER = "amy@customer.test"
+COLLEAGUE = "carl@office.example.com"
 TAGGED_PHRASE = "special offer"
 REJECTED_PHRASE = "unclaimed lottery winnings"
 DEADLINE_SECONDS = 120
@@ -44,11 +47,14 @@ inet_interfaces = 127.0.0.1 {NODES["rspamd"]} {NODES["amavis"]}
 inet_protocols = ipv4
 alias_maps =
 milter_default_action = tempfail
-relay_domains = hash:/etc/postfix/domains
+relay_domains = $mydomain, hash:/etc/postfix/domains
 relay_recipient_maps = hash:/etc/postfix/recipients
 transport_maps =
     hash:/etc/postfix/transport
 smtpd_recipient_restrictions = reject_unknown_sender_domain reject_unknown_recipient_domain
+    permit_mynetworks reject_unverified_sender reject_unverified_recipient
+address_verify_poll_delay = 1s
+address_verify_poll_count = {DEADLINE_SECONDS}
 smtpd_error_sleep_time = 0
 smtpd_client_connection_rate_limit = 2
 anvil_rate_time_unit = 1h
@@ -58,8 +64,9 @@ postscreen_denylist_action = drop
 postscreen_pipelining_enable = yes
 """,
     "/etc/postfix/domains": "customer.test OK\n",
-    "/etc/postfix/recipients": f"{CUSTOMER} OK\n",
-    "/etc/postfix/transport": f"customer.test relay:[{_CUSTOMER_SERVER}]\n",
+    "/etc/postfix/recipients": f"{CUSTOMER} OK\n{COLLEAGUE} OK\npostmaster@customer.test OK\n",
+    "/etc/postfix/transport": f"customer.test relay:[{_CUSTOMER_SERVER}]\n"
+    f".example.com relay:[{_CUSTOMER_SERVER}]\n",
     "/etc/postfix/postscreen.cidr": f"{PARTNER} permit\n{BLOCKED} reject\n",
 }
 _POSTFIX_SERVICES = f"""\
@@ -123,11 +130,14 @@ _EXIM_FILES = {
     "/etc/exim4/update-exim4.conf.conf": f"""\
 dc_eximconfig_configtype='internet'
 dc_local_interfaces='{NODES["exim"]}'
-dc_relay_domains='/etc/exim4/domains'
+dc_relay_domains='*.example.com:/etc/exim4/domains'
 dc_use_split_config='true'
 """,
     "/etc/exim4/domains": "customer.test\n",
-    "/etc/exim4/hubbed_hosts": f"customer.test: {_CUSTOMER_SERVER}\n",
+    "/etc/exim4/hubbed_hosts": f"customer.test: {_CUSTOMER_SERVER}\n"
+    f"office.example.com: {_CUSTOMER_SERVER}\n",
+    "/etc/exim4/local_sender_callout": "*\n",
+    "/etc/exim4/local_rcpt_callout": "*\n",
     "/etc/exim4/conf.d/main/00_local": f"""\
 MAIN_HARDCODE_PRIMARY_HOSTNAME = filter3.example.com
 MAIN_TLS_ADVERTISE_HOSTS =
@@ -139,7 +149,9 @@ av_scanner = clamd:{_CLAMD}
 """,
     "/etc/exim4/rcpt.acl": f"defer\n  !hosts = {PARTNER}\n  ratelimit = 2 / 1h / strict\n",
     "/etc/exim4/data.acl": """\
+require verify = header_sender/callout
 deny malware = *
+     delay = 1s
 deny spam = nobody:true
      condition = ${if >={$spam_score_int}{150}}
 warn spam = nobody
@@ -173,11 +185,12 @@ install -d -m 777 /srv/bayes /srv/inbox /run/clamav
 rm -f /var/lib/clamav/*.c[lv]d
 systemd-run --unit=clamd clamd --foreground
 systemd-run --unit=customer smtp-sink -u nobody -d /srv/inbox/ {_CUSTOMER_SERVER}:25 10
+systemd-run --unit=partner smtp-sink -u nobody {PARTNER}:25 10
 systemctl start redis-server
 systemctl start postfix@- rspamd amavis spamd exim4
 """
 _LISTENERS = (
-    *(f"{address}:25" for address in (*NODES.values(), _CUSTOMER_SERVER)),
+    *(f"{address}:25" for address in (*NODES.values(), PARTNER, _CUSTOMER_SERVER)),
     *(f"127.0.0.1:{port}" for port in (783, 10024, 11332)),
     _CLAMD,
 )
