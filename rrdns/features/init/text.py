@@ -75,9 +75,10 @@ def _health(survey: Survey) -> list[str]:
     addresses = f"sender: rrdns@monitor.{domain}, recipient: probe@check.{domain}"
     return [
         "# Only test messages find a node that passes mail unfiltered. First prepare the nodes",
-        "# (docs/filter-nodes.md), and publish the sender's domain, which the nodes must not host:",
+        "# (docs/filter-nodes.md), and publish these records for the test sender and recipient:",
         f"#   monitor.{domain}. {TTL_SECONDS} IN MX 10 {to_text(servers[0])}",
         f'#   monitor.{domain}. {TTL_SECONDS} IN TXT "{spf}"',
+        f"#   check.{domain}. {TTL_SECONDS} IN MX 10 {to_text(servers[0])}",
         f"# health: {{transaction: {{{addresses}, samples: [gtube, eicar]}}}}{_ENABLE}",
     ]
 

@@ -149,6 +149,12 @@ def test_each_line_to_edit_is_marked():
     assert any('TXT "v=spf1 a:a.example.com a:b.example.com -all"' in line for line in lines)
 
 
+def test_the_domains_of_both_test_addresses_get_an_mx_record():
+    lines = init("example.com").stdout.splitlines()
+    owners = [line.split()[1] for line in lines if line.endswith("IN MX 10 ns1.example.com.")]
+    assert owners == ["monitor.example.com.", "check.example.com."]
+
+
 def test_the_health_block_is_the_one_of_the_manual():
     [line] = [each for each in init("example.com").stdout.splitlines() if "# health:" in each]
     manual = [yaml.safe_load(each.text) for each in of("yaml", "") if "filter-nodes" in str(each)]
