@@ -131,7 +131,7 @@ class Selection:
     If no address is selected, the answer is NODATA.
 
     - `failopen`: too few addresses are healthy, so failing ones are returned too.
-    - `degraded`: none of the host's own targets in this family is healthy.
+    - `degraded`: none of the host's own targets in this family is healthy and not held out.
     - `stand_ins` are the members of the host's fallback, if too few of its own are healthy.
     - `one_at_a_time`: each answer contains only one of the selected addresses.
     - `fillers` are those of the selected members that only make up the number of `min_healthy`.

@@ -76,17 +76,18 @@ def select(
       least one).
     - Step 2: the healthy addresses of all tiers, if together they reach the required number.
     - Step 3: the fallback's selection by steps 1 and 2, in the families that the host itself has.
-      A healthy fallback also goes before own addresses that are pending.
+      A healthy fallback also goes before own addresses that are pending or flapping.
     - Step 4: the host fails open; see `fail_open`.
 
     A host with IPv4 addresses always returns at least one A record. A host with only IPv6 addresses
     always returns at least one AAAA record.
     """
     own = _pools(host, host, assessments, overrides)
-    lacking = [family for family in _FAMILIES if _is_lacking(own[family])]
     spare = _NO_POOLS
-    if fallback is not None and lacking:
+    if fallback is not None and any(_is_lacking(each) or _flaps(each) for each in own.values()):
         pools = _pools(host, fallback, assessments, overrides)
+        own = {family: _held_for_fallback(own[family], pools[family]) for family in _FAMILIES}
+        lacking = [family for family in _FAMILIES if _is_lacking(own[family])]
         spare = {**spare, **{family: pools[family] for family in lacking}}
     ipv4, ipv6 = (
         _answer(host, own[family], spare[family], has_alternative=has_alternative)
@@ -162,6 +163,33 @@ def _enough(usable: Sequence[Candidate], need: int) -> Sequence[Candidate]:
 def _is_lacking(pool: _Pool) -> bool:
     is_unproved = all(each.standing is Eligibility.PENDING for each in pool.enough)
     return bool(pool.candidates) and is_unproved
+
+
+def _flaps(pool: _Pool) -> bool:
+    return any(each.assessment.is_damped for each in pool.usable)
+
+
+def _held_for_fallback(own: _Pool, spare: _Pool) -> _Pool:
+    """Return `own`, with the flapping addresses held out that only the fallback can replace.
+
+    The fallback's answer must have a healthy address that is not flapping, and none of those that
+    are held out. The quota applies to each family here, because the IPv4 and IPv6 address of one
+    balancer count as two nodes.
+    """
+    flapping = nodes_to_hold_out(own.candidates, nodes_amid_load(own.candidates))
+    held_out = [each for each in own.usable if each.node in flapping and each.assessment.is_damped]
+    steady = [each for each in own.usable if each not in held_out]
+    if own.held_out or not held_out or _any_works(_enough(steady, own.need)):
+        return own
+    healthy = (each for each in spare.enough if each.standing is Eligibility.HEALTHY)
+    if all(each.assessment.is_damped for each in healthy):
+        return own
+    replacements = {each.member.target.packed for each in spare.enough}
+    if any(each.member.target.packed in replacements for each in held_out):
+        return own
+    # A healthy address with the weight 0 also keeps the host from being degraded.
+    usable = [each for each in own.candidates if each.standing in _USABLE and each not in held_out]
+    return own._replace(usable=usable, enough=(), held_out=held_out)
 
 
 def _any_works(candidates: Iterable[Candidate]) -> bool:
