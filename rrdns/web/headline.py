@@ -181,8 +181,11 @@ def _unhealthy_hosts(hosts: Sequence[HostEntry]) -> Iterator[Concern]:
     if failing:
         text = f"{_names(failing)}: failing open, because too few addresses are healthy"
         yield Concern(Level.CRITICAL, text)
-    if degraded:
-        text = f"{_names(degraded)}: no healthy address of its own, so senders go to the next MX"
+    if replaced := [host for host in degraded if host["addresses"]]:
+        text = "no healthy address of its own, so senders get the addresses of its fallback"
+        yield Concern(Level.CRITICAL, f"{_names(replaced)}: {text}")
+    if empty := [host for host in degraded if not host["addresses"]]:
+        text = f"{_names(empty)}: no healthy address of its own, so senders go to the next MX"
         yield Concern(Level.CRITICAL, text)
 
 

@@ -33,7 +33,7 @@ def read_status(reply: Json) -> Status:
         "answers": {"digest": ""},
         **{key: [] for key in _LISTS},
     }
-    hosts = [{"recent_leads": {}, **each} for each in reply.get("hosts", ())]
+    hosts = [{"addresses": [], "recent_leads": {}, **each} for each in reply.get("hosts", ())]
     return cast("Status", {**defaults, **reply, "nodes": nodes, "hosts": hosts})
 
 

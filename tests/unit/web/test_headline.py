@@ -397,10 +397,13 @@ def test_hosts_without_healthy_addresses() -> None:
         host(1, failopen=True, degraded=True),
         host(1, "ipv6", failopen=True, degraded=True),
         host(2, degraded=True),
+        host(3, degraded=True) | {"addresses": ["192.0.2.1"]},
     ]
     line = headline({"nodes": [node(1)], "hosts": hosts, **WELL}, NOW)
     assert [each.text for each in line.concerns] == [
         "mx1.example.com (IPv4, IPv6): failing open, because too few addresses are healthy",
+        "mx3.example.com (IPv4): no healthy address of its own, so senders get the addresses of"
+        " its fallback",
         "mx2.example.com (IPv4): no healthy address of its own, so senders go to the next MX",
     ]
 
