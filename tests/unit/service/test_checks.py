@@ -12,7 +12,7 @@ from support.worlds.assessments import fast_step, fresh, labels
 from support.worlds.tables import CONFIGURATION, configure
 
 from rrdns.health.state import TargetState
-from rrdns.model.targets import ProbeResult, ProbeSettings, Reason, TargetKey
+from rrdns.model.targets import Override, ProbeResult, ProbeSettings, Reason, TargetKey, Verdict
 from rrdns.prober.messages import Channel, Report
 from rrdns.prober.spawn import CheckerProcess
 from rrdns.service.checks import NodeChecks
@@ -132,3 +132,15 @@ async def test_a_reload_has_its_own_targets_checked(tmp_path: Path) -> None:
         assert [key.address for key in new] == ["192.0.2.99"]
         assert labels(stage.checking.checks.assessments())[new[0]] == "pending"
         assert "192.0.2.11" not in {key.address for key in stage.states}
+
+
+async def test_a_drain_covers_an_address_that_a_reload_gives_to_the_node(tmp_path: Path) -> None:
+    stage = Stage(tmp_path)
+    stage.stopping.set()
+    async with AsyncExitStack() as stack:
+        await stage.start(stack)
+        stage.checking.follow({("server1", "primary"): Override(Verdict.DOWN, 0.0)})
+        config = configure(CONFIGURATION.replace("192.0.2.11", "192.0.2.99"))
+        await stage.publisher.revise(lambda _: config)
+        stage.checking.adopt(config)
+        assert "192.0.2.99" in {key.address for key, one in stage.states.items() if one.is_drained}

@@ -20,6 +20,7 @@ from rrdns.features.cluster.pool import Pool
 from rrdns.features.cluster.quorum import Votes
 from rrdns.features.cluster.service import ClusterMember
 from rrdns.health.state import TargetState
+from rrdns.model.assessment import Evidence
 from rrdns.model.targets import ProbeResult, ProbeSettings, Reason, TargetKey, Verdict
 from rrdns.prober.messages import Report
 from rrdns.service.checks import NodeChecks
@@ -184,3 +185,12 @@ async def test_an_override_names_departed_members_and_the_status_waits_for_resta
     shown = server.part.cluster
     assert shown is not None
     assert shown.left.keys() == {"ns3"}
+
+
+async def test_members_that_cannot_judge_a_failure_do_not_outvote_it(server: Server) -> None:
+    others = StandIn.latest
+    others.others = {"ns2": {server.one: Verdict.DOWN}, "ns3": {server.one: Verdict.UP}}
+    others.details["ns2"] = {server.one: Evidence(frozenset({"fast"}), frozenset({"eicar"}))}
+    assert server.decided()[server.one] == "up"
+    others.details["ns3"] = {server.one: Evidence(frozenset({"fast", "gtube"}))}
+    assert server.decided()[server.one] == "down"
