@@ -36,6 +36,10 @@ class Peer:
         """Reply to MAIL FROM with 451 from now on."""
         self.process.send_signal(signal.SIGHUP)
 
+    def reject_messages(self) -> None:
+        """Reject every message with 554 from now on, not only the test messages."""
+        self.process.send_signal(signal.SIGALRM)
+
     def accept(self) -> None:
         """Greet with 220 and accept mail again."""
         self.process.send_signal(signal.SIGUSR2)

@@ -95,7 +95,7 @@ def _failover(rival: str) -> Goal:
 
 
 # Each goal is a ratio or a count from one run, or an amount of memory. A limit in seconds would
-# hold only for one processor.
+# hold only for one processor, unless the check intervals determine it.
 GOALS: Sequence[Goal] = (
     _removed("rrdns", 12),
     _removed("rrdns + samples", 28),
@@ -105,6 +105,9 @@ GOALS: Sequence[Goal] = (
     *map(_failover, ("gdnsd", "gdnsd, 2 s", "PowerDNS", "PowerDNS, 1 s")),
     Goal("kinds of failure that rrdns missed", "failover.missed", 0, digits=0),
     Goal("checks that are late", "probes.late_percent", 1.0, "%", 1),
+    Goal("CPU during the failover, ratio to healthy nodes", "fleet.during", 2.0),
+    Goal("CPU once all are out, ratio to healthy nodes", "fleet.after", 2.0),
+    Goal("time until all are out", "fleet.seconds", 35, " s", 1),
     _cpu("mix", "gdnsd", 1.0),
     _cpu("closed", "gdnsd", 1.0),
     _cpu("tcpanew", "gdnsd", 1.0),

@@ -86,7 +86,8 @@ def test_goals_are_unique_and_every_explanation_belongs_to_one() -> None:
 
 
 def test_no_goal_is_a_time_which_would_hold_only_for_one_processor() -> None:
-    assert {goal.unit for goal in GOALS} <= {"", "%", " MB"}
+    # The check intervals determine the time of a failover.
+    assert {goal.unit for goal in GOALS if goal.figure != "fleet.seconds"} <= {"", "%", " MB"}
 
 
 def test_the_report_opens_with_the_summary_and_lists_each_goal_under_its_verdict() -> None:
