@@ -67,8 +67,8 @@ class Checker:
                 self._scheduler.check_anew(target)
             case ProbeNow(target):
                 self._scheduler.probe_now(target)
-            case Outvoted(target):
-                self._scheduler.note_outvoted(target)
+            case Outvoted(target, was_alone):
+                self._scheduler.note_outvoted(target, was_alone=was_alone)
             case Overridden(overrides, at):
                 self._scheduler.set_overrides(overrides, at)
             case Reset(assessments, at):

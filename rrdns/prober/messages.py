@@ -70,9 +70,13 @@ class Reset:
 
 @dataclass(frozen=True, slots=True)
 class Outvoted:
-    """The server's notice that the cluster has outvoted the latest outage of a target."""
+    """The server's notice that the cluster has outvoted the latest outage of a target.
+
+    `was_alone` means that the cluster could not vote on the target's failures.
+    """
 
     target: TargetKey
+    was_alone: bool = False
 
 
 Request = Watch | ProbeNow | Overridden | Outvoted | Reset

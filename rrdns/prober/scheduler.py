@@ -224,10 +224,11 @@ class Scheduler:
             self._enter(watched, reset(state, at, watched.target.settings))
             self.check_anew(key)
 
-    def note_outvoted(self, key: TargetKey) -> None:
+    def note_outvoted(self, key: TargetKey, *, was_alone: bool = False) -> None:
         """Do not count a target's latest outage as flapping, because the cluster outvoted it."""
         if (watched := self._watched.get(key)) is not None:
-            self._enter(watched, outvoted(watched.state, self._clock(), watched.target.settings))
+            now, settings = self._clock(), watched.target.settings
+            self._enter(watched, outvoted(watched.state, now, settings, was_alone=was_alone))
 
     def check_anew(self, key: TargetKey) -> None:
         """Run all of a target's checks now, and discard the probes that are under way."""

@@ -166,9 +166,9 @@ class Supervisor:
         """Ask the checker to run a target's fast check, or all of its checks, immediately."""
         self._reports.send(ProbeNow(target, all_checks))
 
-    def note_outvoted(self, target: TargetKey) -> None:
+    def note_outvoted(self, target: TargetKey, *, was_alone: bool = False) -> None:
         """Tell the checker that the cluster has outvoted the latest outage of a target."""
-        self._reports.send(Outvoted(target))
+        self._reports.send(Outvoted(target, was_alone))
 
     async def first_round(self, limit_seconds: float) -> None:
         """Wait until every target has a verdict, or for `limit_seconds` at most."""

@@ -90,6 +90,8 @@ class ClusterMember(Component):
         self._woken: set[TargetKey] = set()
         self._decided: Assessments = {}
         self._outages: dict[TargetKey, bool] = {}
+        self._was_alone = False
+        self._failed_alone: set[TargetKey] = set()
         self._since: dict[TargetKey, float] = {}
         self._recovery = RecoveryState(RecoveryStage.ISOLATED, 0.0)
         self._others_quorums: dict[str, Quorum] = {}
@@ -187,6 +189,7 @@ class ClusterMember(Component):
                 if key not in self._woken:
                     membership.wake(key)
             self._woken.discard(key)
+        self._follow_isolation(states, is_alone=membership.alone)
         self._cast()
         self._follow_outages(states)
         if membership.alone:
@@ -199,6 +202,22 @@ class ClusterMember(Component):
                 self.on_votes()
         else:
             self._recovery = RecoveryState(RecoveryStage.ISOLATED, time.monotonic())
+
+    def _follow_isolation(self, states: Mapping[TargetKey, TargetState], *, is_alone: bool) -> None:
+        """Note the targets that fail while this server is alone; on rejoining, end their damping.
+
+        The fault that cut the server off may have caused those failures, and nobody could outvote
+        them.
+        """
+        if is_alone:
+            for key, state in states.items():
+                if state.failed or any(check.failures for check in state.checks.values()):
+                    self._failed_alone.add(key)
+        elif self._was_alone:
+            for key in self._failed_alone:
+                self._outages.pop(key, None)
+                self._checks.note_outvoted(key, was_alone=True)
+        self._was_alone = is_alone
 
     def _follow_outages(self, states: Mapping[TargetKey, TargetState]) -> None:
         """Keep the outages that the cluster outvotes from counting as flapping."""
@@ -227,11 +246,18 @@ class ClusterMember(Component):
         if self._membership is not None:
             own = {key: state.assessment for key, state in self._checks.states.items()}
             self._membership.cast(*ballot(own))
-            self._membership.damp(frozenset(key for key, each in own.items() if each.is_damped))
+            damped = frozenset(key for key, each in own.items() if each.is_damped)
+            # A hold from a time alone stays off the ballot until the checker has ended it.
+            if not self._was_alone:
+                self._failed_alone &= damped
+            self._membership.damp(damped - self._failed_alone)
 
     def on_votes(self) -> None:
         """Publish new answers if the votes changed the assessments that count."""
         self._compare_quorums()
+        if self._membership is not None and self._membership.alone != self._was_alone:
+            self._follow_isolation(self._checks.states, is_alone=self._membership.alone)
+            self._cast()
         self._follow_outages(self._checks.states)
         before, self._decided = self._decided, self.decide(self._checks.assessments())
         now = time.time()

@@ -63,3 +63,11 @@ def test_an_outvoted_outage_leaves_the_real_ones_on_record():
 def test_a_late_notice_does_not_excuse_the_next_outage():
     down = fast_state(DOWN, failures=2, last=REFUSED)
     assert outvoted(down, 1.0, DEFAULTS) is down
+
+
+def test_a_server_that_was_alone_forgets_all_outages():
+    held = outage(outage(fast_step(fresh(), OK, 0.0), 10.0), 20.0)
+    down = fast_step(fast_step(held, REFUSED, 30.0), REFUSED, 31.0)
+    for before in (held, down):
+        after = outvoted(before, 32.0, DEFAULTS, was_alone=True)
+        assert (after.flaps, after.verdict) == (STEADY, before.verdict)

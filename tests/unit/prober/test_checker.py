@@ -12,10 +12,11 @@ from support.stages.clocks import in_idle_time
 from support.stages.service import Peers
 from support.waiting import until
 from support.wire.accepting import accepting, stop_listening
+from support.worlds.assessments import fast_step, fresh
 
-from rrdns.model.targets import ProbeSettings, Target, Verdict
+from rrdns.model.targets import ProbeResult, ProbeSettings, Reason, Target, Verdict
 from rrdns.prober.checker import Checker
-from rrdns.prober.messages import Channel, Report, Watch
+from rrdns.prober.messages import Channel, Outvoted, Report, Watch
 from rrdns.prober.scheduler import Scheduler
 
 
@@ -96,3 +97,15 @@ async def test_isolated_failures_reach_flap_damping(monkeypatch):
     ours.close()
     await asyncio.wait_for(work, 60)
     await stop_listening(server)
+
+
+async def test_the_notice_of_a_time_alone_ends_the_hold_of_a_target_that_is_down():
+    target, state = Target("127.0.0.1", ProbeSettings(port=1, fall=1, rise=1)), fresh()
+    for reason in (Reason.OK, Reason.UNREACHABLE) * 2:
+        state = fast_step(state, ProbeResult(reason), 1.0, target.settings)
+    checker, key = Checker(), target.key
+    checker._take(Watch((target,), {key: "server1/primary"}, 5, states={key: state}))
+    for was_alone in (False, True):
+        checker._take(Outvoted(key, was_alone))
+        assert checker._scheduler.states[key].assessment.is_damped is not was_alone
+    await checker._scheduler.close()

@@ -19,10 +19,10 @@ from rrdns.features.cluster.overrides import SharedOverrides
 from rrdns.features.cluster.pool import Pool
 from rrdns.features.cluster.quorum import Votes
 from rrdns.features.cluster.service import ClusterMember
-from rrdns.health.state import TargetState
+from rrdns.health.state import TargetState, outvoted
 from rrdns.model.assessment import Evidence
 from rrdns.model.targets import ProbeResult, ProbeSettings, Reason, TargetKey, Verdict
-from rrdns.prober.messages import Report
+from rrdns.prober.messages import Outvoted, Report
 from rrdns.service.checks import NodeChecks
 from rrdns.service.overrides import OperatorOverrides
 from rrdns.service.publisher import Publisher
@@ -36,6 +36,8 @@ zones:
 cluster: {name: ns1, etcd: {endpoints: ["http://127.0.0.1:1"]}}
 """
 OK, REFUSED = ProbeResult(Reason.OK), ProbeResult(Reason.UNREACHABLE, "connect")
+FALL, RISE = [REFUSED] * 2, [OK] * 3
+FLAPPING = RISE + (FALL + RISE) * 2
 
 
 class StandIn:
@@ -85,6 +87,8 @@ class Server:
         checking._watch(is_reload=False)
         self.part = ClusterMember(publisher, checking, operator_overrides, lambda: None)
         self.one, self.two = self.checks.states
+        self.notices: list[Outvoted] = []
+        self.checks._reports.send = self.notices.append
 
     def see(self, key: TargetKey, result: ProbeResult) -> TargetState:
         """Apply one health check result to a target, and return its new state."""
@@ -92,6 +96,27 @@ class Server:
         self.checks._enter({key: state})
         self.part.observe({key: state})
         return state
+
+    def see_all(self, key: TargetKey, results: list[ProbeResult]) -> None:
+        for result in results:
+            self.see(key, result)
+            self.take_notices()
+
+    def take_notices(self) -> None:
+        """Handle the notices of outvoted outages, as the checker does."""
+        while self.notices:
+            notice = self.notices.pop(0)
+            state = self.checks.states[notice.target]
+            state = outvoted(state, 1.0, ProbeSettings(), was_alone=notice.was_alone)
+            self.checks._enter({notice.target: state})
+            self.part.observe({notice.target: state})
+
+    def set_alone(self, alone: bool) -> None:
+        StandIn.latest.alone = alone
+        self.part.on_votes()
+
+    def is_held(self, key: TargetKey) -> bool:
+        return self.part.decide(self.checks.assessments())[key].is_damped
 
     def decided(self):
         return labels(self.part.decide(self.checks.assessments()))
@@ -194,3 +219,38 @@ async def test_members_that_cannot_judge_a_failure_do_not_outvote_it(server: Ser
     assert server.decided()[server.one] == "up"
     others.details["ns3"] = {server.one: Evidence(frozenset({"fast", "gtube"}))}
     assert server.decided()[server.one] == "down"
+
+
+@pytest.mark.parametrize("alone", [FLAPPING, FLAPPING + FALL, RISE + [REFUSED, OK] * 3])
+async def test_a_hold_from_a_time_alone_does_not_vote(server: Server, alone) -> None:
+    others, key = StandIn.latest, server.one
+    others.others = {name: {key: Verdict.UP} for name in ("ns2", "ns3")}
+    server.set_alone(True)
+    server.see_all(key, alone)
+    assert server.checks.states[key].assessment.is_damped
+    others.damped["ns3"] = {key}
+    server.set_alone(False)
+    assert not server.is_held(key)
+    server.take_notices()
+    server.see_all(key, RISE)
+    assert not server.is_held(key)
+    # The node starts afresh: the second confirmed outage holds it out, and not the first.
+    others.others["ns3"] = {key: Verdict.DOWN}
+    for is_held in (False, True):
+        server.see_all(key, FALL + RISE)
+        assert server.is_held(key) is is_held
+
+
+async def test_a_server_that_is_alone_keeps_its_holds_off_its_ballot(server: Server) -> None:
+    """The ballot reaches etcd before the server notices that it has rejoined."""
+    server.set_alone(True)
+    server.see_all(server.one, FLAPPING)
+    assert not StandIn.latest.damped["ns1"]
+
+
+async def test_a_confirmed_hold_outlasts_a_time_alone_without_failures(server: Server) -> None:
+    server.see_all(server.one, FLAPPING)
+    for alone in (True, False):
+        server.set_alone(alone)
+        server.see_all(server.one, RISE)
+    assert server.is_held(server.one)
