@@ -170,9 +170,9 @@ groups:
             {{ $labels.node }} ({{ $labels.address }}) rejects harmless test mail, so real mail may
             bounce
           description: >-
-            The node has begun to reject the control message or postmaster. No other node accepts
-            it, so none is removed from DNS. Send a real message now. If it arrives, the nodes
-            reject only the check: look at block lists, and at its sender's SPF and DMARC records.
+            The node has begun to reject the control message or postmaster. No witness shows that it
+            is broken, so it stays in DNS. Send a real message now. If it arrives, the nodes reject
+            only the check: look at block lists, and at its sender's SPF and DMARC records.
           runbook: docs/troubleshooting.md#a-check-has-a-warning
 
       - alert: RrdnsNodeFlapping

@@ -824,7 +824,7 @@ tests:
           - exp_labels: {severity: page, job: rrdns, instance: "ns1:9353", node: server1, role: primary, address: 192.0.2.11, port: "25", check: transaction, warning: control_rejected}
             exp_annotations:
               summary: "server1 (192.0.2.11) rejects harmless test mail, so real mail may bounce"
-              description: "The node has begun to reject the control message or postmaster. No other node accepts it, so none is removed from DNS. Send a real message now. If it arrives, the nodes reject only the check: look at block lists, and at its sender's SPF and DMARC records."
+              description: "The node has begun to reject the control message or postmaster. No witness shows that it is broken, so it stays in DNS. Send a real message now. If it arrives, the nodes reject only the check: look at block lists, and at its sender's SPF and DMARC records."
               runbook: docs/troubleshooting.md#a-check-has-a-warning
       - eval_time: 18m
         alertname: RrdnsCheckWarning

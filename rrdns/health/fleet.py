@@ -165,9 +165,10 @@ def _subjects(settings: TransactionSettings) -> tuple[str, ...]:
 def _traits(subject: str, state: TargetState) -> Iterator[Trait]:
     result, memory = _latest_result(state), state.memory
     passes = result is not None and subject in result.tested
+    was_tested = memory.control is False if subject == CONTROL else memory.control
     if passes or (memory.control and subject in (CONTROL, *memory.refused)):
         yield Trait.HAS_PASSED
-    elif _has_failed(subject, state, result) and not state.is_new:
+    elif was_tested and not state.is_new:
         yield Trait.ALWAYS_FAILED
     if not state.is_reachable:
         return
@@ -179,14 +180,6 @@ def _traits(subject: str, state: TargetState) -> Iterator[Trait]:
             yield Trait.FILTERS
     elif subject in _PHASES and _rejects(subject, state, result):
         yield Trait.REJECTS
-
-
-def _has_failed(subject: str, state: TargetState, result: ProbeResult | None) -> bool:
-    """Return whether a target that has never passed a subject has been tested with it."""
-    if subject != CONTROL:
-        return bool(state.memory.control)
-    is_greylisted = result and result.warning and result.warning.caution is Caution.GREYLISTED
-    return state.memory.control is False and not is_greylisted
 
 
 def _rejects(subject: str, state: TargetState, result: ProbeResult) -> bool:

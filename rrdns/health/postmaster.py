@@ -30,13 +30,15 @@ _QUICK_TRIES: Final = 3
 _HOUR_SECONDS: Final = 3600.0
 # fail2ban's filter for Postfix counts these, but not the 421, 451 and 452 of a server in trouble.
 _COUNTED_DEFERRALS: Final = (450, 454)
+# Nor does it count this 450, with which postscreen ends its deep protocol tests.
+_POSTSCREEN: Final = "4.3.2 Service currently unavailable"
 
 
 def _counts_for_ban(result: ProbeResult) -> bool:
     """Return whether fail2ban may count the reply that ended a transaction."""
-    return (result.code or 0) >= 500 or (
-        result.phase == "rcpt" and result.code in _COUNTED_DEFERRALS
-    )
+    if result.code in _COUNTED_DEFERRALS:
+        return result.phase == "rcpt" and result.text != _POSTSCREEN
+    return (result.code or 0) >= 500
 
 
 def asks_for_postmaster(memory: Memory, check: CheckState, now: float, addresses: int) -> bool:
@@ -131,7 +133,7 @@ def _paused(memory: Memory, reply: ProbeResult, now: float, addresses: int) -> M
     if addresses == 1 and len(refused_at) < _QUICK_TRIES and not _is_policy(reply, memory):
         pause = 0.0
     elif _is_trouble(reply, memory):
-        pause = addresses * _DEFERRAL_PAUSE_SECONDS
+        pause = _DEFERRAL_PAUSE_SECONDS
     else:
         pause = max(_FIND_SECONDS, addresses * _PAUSE_SECONDS_PER_ADDRESS)
     return memory._replace(

@@ -189,7 +189,8 @@ def _recovering(
     """
     transaction = settings.transaction
     if state.fast.successes == 1:
-        waits = transaction and transaction.samples and transaction.removes_unfiltered
+        can_remove = transaction and transaction.samples and transaction.removes_unfiltered
+        waits = can_remove and CheckKind.TRANSACTION not in state.failed
         # A restart is the usual repair of a node that refuses the postmaster.
         memory = state.memory.unpaused() if state.memory.postmaster else state.memory
         state = replace(state, returned_at=now if waits else None, memory=memory)

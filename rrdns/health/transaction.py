@@ -109,10 +109,15 @@ def sending_order(settings: TransactionSettings) -> list[str]:
     return [CONTROL, *sorted(settings.samples, key=lambda sample: sample is not Sample.EICAR)]
 
 
-def goes_on(replies: Replies, settings: TransactionSettings, memory: Memory) -> bool:
+def goes_on(
+    replies: Replies, settings: TransactionSettings, memory: Memory, *, is_retry: bool = False
+) -> bool:
     """Return whether to send the next sample; after a slow failure, that delays the failover."""
     *_, (name, reply) = replies.items()
     if name == CONTROL:
+        if is_retry and reply.ok and not is_accepted(reply):
+            # It still rejects harmless mail, so its rejections of the samples would prove nothing.
+            return False
         is_hung = reply.reason is Reason.BUSY and memory.control and is_slow(reply, settings)
         return is_answered(reply) and not is_hung
     if is_accepted(reply):
@@ -136,7 +141,7 @@ def judge_messages(
     """
     control = replies[CONTROL]
     samples = {name: replies[name] for name in settings.samples if name in replies}
-    if not samples:
+    if not samples and not control.ok:
         return judge_reply(control, settings, check)
     accepted = tuple(name for name, reply in samples.items() if is_accepted(reply))
     refused = tuple(name for name, reply in samples.items() if _is_refusal(reply, control))

@@ -10,6 +10,7 @@ from rrdns.health.check_state import valid_seconds
 from rrdns.health.events import describe_target
 from rrdns.health.slowdown import slowed_seconds
 from rrdns.health.state import TargetState, configured, with_fast
+from rrdns.model.hosts import OWN_ADDRESS
 from rrdns.model.targets import Caution, Check, CheckKind, ProbeResult, Reason, Target, Verdict
 
 # A probe counts as hung when it runs this much longer than a verdict is valid. By then all its
@@ -31,7 +32,9 @@ Passed = dict[bool, float]
 
 def node_of(target: Target, used_by: str) -> str:
     """Return the name of the first node that uses a target, or else its address."""
-    return used_by.partition("/")[0] or target.address
+    node, _, role = used_by.partition(",")[0].partition("/")
+    # As in selection, an address that is listed directly on a host is a node of its own.
+    return node if node and role != OWN_ADDRESS else target.address
 
 
 @dataclass(slots=True, eq=False)

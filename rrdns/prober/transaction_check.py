@@ -110,12 +110,13 @@ async def _transact(
         reply = await _send(target, recipient, None, helo, transcript, patience)
         return transaction.judge_reply(reply, settings, check)
     replies: dict[str, ProbeResult] = {}
+    is_retry = state.checks[CheckKind.TRANSACTION].failures > 0
     for name in transaction.sending_order(settings):
         if transcript is not None:
             remark = "control message" if name == CONTROL else f"sample {name}"
             transcript.append(TranscriptLine(0.0, "*", remark))
         replies[name] = await _send(target, recipient, name, helo, transcript, patience)
-        if not transaction.goes_on(replies, settings, memory):
+        if not transaction.goes_on(replies, settings, memory, is_retry=is_retry):
             break
     return transaction.judge_messages(replies, settings, check, memory, is_new=state.is_new)
 

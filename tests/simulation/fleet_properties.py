@@ -15,9 +15,10 @@ def _having(world, has):
 
 
 def _is_majority(world, server, step):
-    """Return whether more nodes have always failed a step than have ever passed it."""
+    """Return whether several nodes have always failed a step, and more than have ever passed it."""
     alike = _having(world, lambda one: one.always_fails(server, step) and not one.is_new)
-    return len(alike) > len(_having(world, lambda one: (server, step) in one.passed))
+    passed = _having(world, lambda one: (server, step) in one.passed)
+    return len(alike) > max(1, len(passed))
 
 
 def unchanged_majority(world, server):

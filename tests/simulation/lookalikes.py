@@ -21,6 +21,8 @@ from simulation.conditions import (
 )
 from simulation.setups import tier_of
 
+_MAX_ANSWERS = 8
+
 
 class Lookalike(NamedTuple):
     """One row. `example` is a setup and a sequence that leads to this world.
@@ -74,8 +76,14 @@ def _new_policy(world, node):
 
 
 def _never_accepted(world, node):
-    is_unknown = not node.known_to or "no-postmaster" in node.names
-    return "default" in world.setup.has and "bounces-rcpt" in node.names and is_unknown
+    def refuses(one, *faults):
+        is_unknown = not one.known_to or "no-postmaster" in one.names
+        return "default" in world.setup.has and is_unknown and one.names.intersection(faults)
+
+    # Such nodes count as healthy, so an answer can have none but them.
+    is_displaced = any(refuses(one, "defers-rcpt", "defers-450") for one in world.nodes)
+    is_second_choice = node.disturbs("ns1") or len(world.nodes) > _MAX_ANSWERS
+    return refuses(node, "bounces-rcpt") or (node.works and is_displaced and is_second_choice)
 
 
 def _is_hidden(names, policies):
@@ -168,7 +176,7 @@ LOOKALIKES = (
     Lookalike("A working node begins to refuse the postmaster.",
               "it bounces all mail", "removed, until `node reset`",
               "default no-postmaster:1", _new_policy),
-    Lookalike("Default check: a node that never accepted the postmaster bounces mail.",
+    Lookalike("Default check: a node that never accepted the postmaster refuses mail.",
               "Exim as it is shipped", "kept",
               "default-exim bounces-rcpt:1", _never_accepted),
     Lookalike("A node breaks while it greylists, limits or refuses a check by policy.",

@@ -26,7 +26,7 @@ def a_majority_never_leaves(phases):
     for phase in phases:
         first = phase.moments[0]
         for node in fleet.unchanged_majority(phase.world, SERVER):
-            is_in = node.number in first.returned(SERVER)
+            is_in = first.state(SERVER, node).assessment.counts_as_healthy
             if is_in and not all(node.number in each.returned(SERVER) for each in phase.moments):
                 yield Violation("6", "one of an unchanged majority leaves DNS", node)
 

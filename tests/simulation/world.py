@@ -201,10 +201,11 @@ def _with_impressions(node, setup):
     if "after-queue" in node.names and not node.known_to and node.names & {"bounces-data", "spf"}:
         node = node._replace(was_first_seen_rejecting=True)
     passed = _steps(node, setup, "passed")
+    over_ipv6 = node.seen_by("ns1", setup, "ipv6").passed if "ipv6" in setup.has else ()
     return node._replace(
         passed=node.passed | passed,
         failed=node.failed | _steps(node, setup, "failed"),
-        passed_ever=node.passed_ever.union(step for _, step in passed),
+        passed_ever=node.passed_ever.union((step for _, step in passed), over_ipv6),
     )
 
 

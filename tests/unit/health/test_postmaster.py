@@ -22,6 +22,8 @@ REPLIES = {
     "+": ProbeResult(Reason.OK, None, 250),
     "4": ProbeResult(Reason.BUSY, "rcpt", 451, "4.3.2 Internal server error"),
     "5": ProbeResult(Reason.REJECTED, "rcpt", 550, "Administrative prohibition"),
+    "d": ProbeResult(Reason.BUSY, "rcpt", 450, "4.7.1 Client host rejected"),
+    "p": ProbeResult(Reason.BUSY, "rcpt", 450, "4.3.2 Service currently unavailable"),
     "g": ProbeResult(Reason.GREYLISTED, "rcpt", 450, "Greylisted"),
     "l": ProbeResult(Reason.RATE_LIMITED, "rcpt", 451, "Too many recipients"),
     "s": ProbeResult(Reason.TIMEOUT, "rcpt"),
@@ -37,12 +39,12 @@ def run(letters, *, has_witness=False, addresses=1):
     for letter in letters:
         reply, check = REPLIES[letter], state.checks[KIND]
         if reply.phase == "mail":
-            result = judge_sender(reply, IMPLICIT, state.memory, check)
-        elif asks_for_postmaster(state.memory, check, now):
+            result = judge_sender(reply, IMPLICIT, state.memory)
+        elif asks_for_postmaster(state.memory, check, now, addresses):
             result = judge_postmaster(reply, IMPLICIT, state.memory, now, addresses)
             refused += [now] * (not reply.ok)
         else:
-            result = judge_sender(REPLIES["+"], IMPLICIT, state.memory, check)
+            result = judge_sender(REPLIES["+"], IMPLICIT, state.memory)
         state = step(state, KIND, (has_witness and result.suspected) or result, now, SETTINGS)
         now += next_seconds(state, KIND, SETTINGS)
     return state, refused
@@ -100,21 +102,42 @@ def test_a_rejection_is_over_when_the_node_greylists_instead():
 
 
 @pytest.mark.parametrize("has_witness", [False, True])
-@pytest.mark.parametrize("addresses", [1, 2])
-@pytest.mark.parametrize("letters", ["5" * 300, "4" * 300, "+" + "5" * 300, "+" + "g" * 300])
+@pytest.mark.parametrize("addresses", [1, 2, 4])
+@pytest.mark.parametrize("letters", ["5", "4", "+5", "+g", "+d", "+5+", "+5mm"])
 def test_fail2ban_never_counts_five_refusals_in_ten_minutes(letters, addresses, has_witness):
-    _, refused = run(letters, has_witness=has_witness, addresses=addresses)
+    _, refused = run(
+        letters[0] + ((letters[1:] or letters) * 500)[:500],
+        has_witness=has_witness,
+        addresses=addresses,
+    )
     most = max(sum(0 <= other - at < 600 for other in refused) for at in refused)
     assert most * addresses < 5
     assert len(refused) >= 5
 
 
+def test_a_deferral_that_fail2ban_ignores_is_retried_without_a_pause():
+    assert run("+" + "4" * 20 + "++")[0].verdict is Verdict.UP
+    assert run("+p+", addresses=4)[0].verdict is Verdict.UP
+
+
+def test_any_other_deferral_stands_during_a_short_pause():
+    assert run("+ddd" + "+" * 14)[0].verdict is Verdict.DOWN
+    assert run("+ddd" + "+" * 16)[0].verdict is Verdict.UP
+
+
+def test_a_repeated_refusal_keeps_its_time():
+    state, refused = run("+555+++", has_witness=True)
+    check = state.checks[KIND]
+    assert check.last.is_repeated
+    assert check.last.started_at == check.failed_at == refused[-1] < check.last_at
+
+
 def test_the_end_of_a_drain_ends_the_pause():
     state, _ = run("+555", has_witness=True)
-    assert not asks_for_postmaster(state.memory, state.checks[KIND], 100.0)
+    assert not asks_for_postmaster(state.memory, state.checks[KIND], 100.0, 1)
     for override in (Verdict.DOWN, None):
         state = overridden(state, override, 100.0, SETTINGS)
-    assert asks_for_postmaster(state.memory, state.checks[KIND], 100.0)
+    assert asks_for_postmaster(state.memory, state.checks[KIND], 100.0, 1)
 
 
 def test_after_a_drain_the_default_check_needs_only_a_result():
@@ -122,5 +145,5 @@ def test_after_a_drain_the_default_check_needs_only_a_result():
     for override in (Verdict.DOWN, None):
         state = overridden(state, override, 100.0, SETTINGS)
     assert state.assessment.is_pending
-    result = judge_sender(REPLIES["n"], IMPLICIT, state.memory, state.checks[KIND])
+    result = judge_sender(REPLIES["n"], IMPLICIT, state.memory)
     assert step(state, KIND, result, 101.0, SETTINGS).assessment.counts_as_healthy

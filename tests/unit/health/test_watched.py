@@ -2,15 +2,18 @@
 
 from dataclasses import replace
 
-from support.worlds.assessments import fast_state, fast_step, fresh
+from support.worlds.assessments import fast_step, fresh
 
+from rrdns.health.state import new_state, step
 from rrdns.health.watched import Passed, WatchedTarget
 from rrdns.model.targets import (
     Check,
+    CheckKind,
     ProbeResult,
     ProbeSettings,
     Reason,
     Target,
+    TransactionSettings,
     Verdict,
 )
 
@@ -74,19 +77,21 @@ def test_a_stall_is_excused_and_nothing_lies_in_the_future() -> None:
     assert (unknown.quiet_since, unknown.state.fast.renewed_at) == (150, None)
 
 
-def test_the_other_nodes_have_one_target_for_each_family_if_possible_one_that_is_up() -> None:
-    def watched(address: str, used_by: str, verdict: Verdict) -> WatchedTarget:
-        return WatchedTarget(Target(address, SETTINGS), used_by, fast_state(verdict), 0.0)
+def test_an_address_that_a_host_lists_is_a_node_of_its_own() -> None:
+    users = ("a/primary,b/primary", "mx1.example.com/address,mx2.example.com/address", "")
+    nodes = [replace(up(0), used_by=each).node for each in users]
+    assert nodes == ["a", "192.0.2.1", "192.0.2.1"]
 
-    everyone = [
-        watched("192.0.2.1", "a/primary", Verdict.UP),
-        watched("192.0.2.2", "a/secondary", Verdict.UP),
-        watched("192.0.2.3", "b/primary", Verdict.UP),
-        watched("192.0.2.4", "b/secondary", Verdict.DOWN),
-        watched("2001:db8::3", "b/primary", Verdict.DOWN),
-    ]
-    others = everyone[0].other_nodes(everyone)
-    assert {target.address for target in others} == {"192.0.2.3", "2001:db8::3"}
+
+def test_a_result_is_dropped_only_if_the_transaction_changes() -> None:
+    kind, settings = CheckKind.TRANSACTION, ProbeSettings(transaction=TransactionSettings())
+    state = step(new_state(settings, 0), kind, ProbeResult(Reason.OK), 0, settings)
+    watched = WatchedTarget(Target("192.0.2.1", settings), "", state, 0)
+    watched.adopt(Target("192.0.2.1", replace(settings, fall=3)), 1)
+    assert watched.state.checks[kind].last is not None
+    changed = replace(settings, transaction=TransactionSettings(sender="rrdns@example.com"))
+    watched.adopt(Target("192.0.2.1", changed), 2)
+    assert watched.state.checks[kind].last is None
 
 
 def test_the_log_names_a_target_and_its_users() -> None:

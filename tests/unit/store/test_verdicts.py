@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 from support.worlds.assessments import fast_state, fresh
 
-from rrdns.model.targets import Check, CheckKind, Memory, TargetKey, Verdict
+from rrdns.model.targets import Check, CheckKind, Memory, ProbeResult, Reason, TargetKey, Verdict
 from rrdns.store.verdicts import EXPIRY_SECONDS, VerdictFile
 
 UP = TargetKey("192.0.2.1", 25, Check.EHLO)
@@ -104,3 +104,23 @@ def test_a_broken_file_is_reported_and_left_alone(
     assert VerdictFile(tmp_path).restore(0.0, 2.0) == {}
     assert [record.levelno for record in caplog.records] == [logging.WARNING]
     assert str(tmp_path / "health.json") in caplog.text
+
+
+@pytest.mark.parametrize(("unix_now", "refused_at"), [(5020.0, -113.0), (1000.0, 7.0)])
+def test_refusals_of_the_postmaster_survive_and_are_never_in_the_future(
+    tmp_path, unix_now, refused_at
+):
+    reply = ProbeResult(Reason.REJECTED, "rcpt", 550, "No", started_at=900.0)
+    memory = Memory(postmaster_refusal=reply, postmaster_refused_at=(900.0,))
+    store = VerdictFile(tmp_path)
+    store.save({UP: replace(STATES[UP], memory=memory)}, 1000.0, 5000.0)
+    restored = store.restore(7.0, unix_now)[UP].memory
+    assert restored.postmaster_refused_at == (refused_at,)
+    assert restored.postmaster_refusal == replace(reply, started_at=refused_at)
+
+
+def test_a_new_node_is_still_new_and_pending_after_a_long_stop(tmp_path):
+    store = VerdictFile(tmp_path)
+    store.save({DOWN: replace(STATES[DOWN], is_new=True)}, 1000.0, 5000.0)
+    state = store.restore(7.0, 9000.0)[DOWN]
+    assert (state.is_new, state.assessment.is_pending) == (True, True)

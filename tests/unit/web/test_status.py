@@ -37,6 +37,7 @@ def test_the_status_of_a_cluster_is_the_designs_json() -> None:
             "filtering",
             "has_recipient",
             "owed",
+            "new",
             "checks",
             "failed",
             "pending",
@@ -46,7 +47,7 @@ def test_the_status_of_a_cluster_is_the_designs_json() -> None:
             "warnings",
         ):
             del node[key]
-        for key in ("check", "cannot_tell", "by_memory", "dead_milter"):
+        for key in ("check", "cannot_tell", "by_memory", "repeated", "dead_milter"):
             (node["last"] or {}).pop(key, None)
     assert document == {
         "name": "",
