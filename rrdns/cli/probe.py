@@ -46,7 +46,7 @@ def probe(path: str, node: str, as_json: bool) -> None:
     """
     configured, state_directory = _checked(path)
     subjects, status = _find(configured, node), client.status_if_running(path)
-    nodes = {subject.target: subject.node for subject in (*configured.subjects, *subjects)}
+    nodes = {one.target: f"{one.node}/{one.role}" for one in (*configured.subjects, *subjects)}
     # Several roles can share one target. Probe it only once.
     targets = list(dict.fromkeys(subject.target for subject in subjects))
     states, entries = first_states(nodes, status, state_directory), server_entries(targets, status)

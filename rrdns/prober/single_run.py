@@ -49,7 +49,7 @@ class Outcome(NamedTuple):
 async def run_once(
     wanted: Sequence[Target], nodes: Mapping[Target, str], states: Mapping[Target, TargetState]
 ) -> list[Outcome]:
-    """Check the `wanted` targets; `nodes` and `states` have all targets, also for comparison."""
+    """Check the `wanted` targets; `nodes` (as NODE/ROLE) and `states` also have all the others."""
     round_ = _Round(nodes, states, await asyncio.to_thread(full_host_name))
     await round_.check(wanted, round_.all_checks)
     results = {each: run.result for each in wanted if (run := round_.runs[each].get(_TRANSACTION))}

@@ -215,3 +215,22 @@ async def test_the_real_scheduler_gives_the_same_result(setup):
     assert real.answers == quick.answers, words
     for server in quick.states:
         assert real.headline(server).level is quick.headline(server).level, words
+
+
+@pytest.mark.parametrize(
+    ("sequence", "words"),
+    [
+        ("spf end-spf:1", "n1 accepts the control message, but n2, n3 reject it"),
+        (
+            "fleet-after-queue end-after-queue:1",
+            "n1 rejects each test message, but n2, n3, n4 and 8",
+        ),
+        ("default limited:1 listed:all", "2 of 3 nodes in DNS have begun to reject"),
+        ("default bounces-rcpt:1", "`rrdns probe` repeats it now"),
+    ],
+)
+@in_virtual_time
+async def test_the_status_says_which_nodes_do_what(network, sequence, words):
+    setup, *events = sequence.split()
+    headline = (await Search(setup, network).settled(tuple(events))).headline("ns1")
+    assert words in "; ".join([headline.flow, *(each.text for each in headline.concerns)])

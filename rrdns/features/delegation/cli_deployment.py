@@ -32,7 +32,8 @@ async def check_nodes(config: Config, status: Status | None) -> list[Result]:
     """Run all health checks once for each address, and add what the running server knows."""
     nodes = {use.target: use.node for use in uses(config)}
     states = first_states(nodes, status, config.server.state_directory)
-    runs = [outcome.runs for outcome in await run_once(list(nodes), nodes, states)]
+    used_by = {use.target: f"{use.node}/{use.role}" for use in uses(config)}
+    runs = [outcome.runs for outcome in await run_once(list(nodes), used_by, states)]
     entries = {(one["address"], one["port"]): one for one in (status["nodes"] if status else ())}
     results: list[Result] = []
     for (target, node), checks in zip(nodes.items(), runs, strict=True):

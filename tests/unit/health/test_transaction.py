@@ -200,3 +200,10 @@ def test_the_warning_names_the_likely_cause(text, names_sender, names_host):
     warning = judge_messages(replies, FULL, Check.EHLO, NEW).warning.text
     assert text in warning
     assert ("SPF record" in warning, "HELO name" in warning) == (names_sender, names_host)
+
+
+def test_a_retry_ends_at_a_rejected_control():
+    replies = {CONTROL: ProbeResult(Reason.OK, None, 554, "Rejected")}
+    assert goes_on(replies, FULL, NEW)
+    assert not goes_on(replies, FULL, NEW, is_retry=True)
+    assert judge_messages(replies, FULL, Check.EHLO, NEW).suspected.reason is Reason.REFUSES_MAIL
