@@ -155,7 +155,10 @@ def judge_messages(
     result = judge_reply(reply, settings, check)
     if result.ok and is_accepted(control):
         result = replace(result, tested=(*result.tested, CONTROL, *refused))
-    learned = _learned(memory, accepted, refused, has_control=is_accepted(control))
+    learned = memory
+    # A node that defers every message has shown nothing, and is not like those that reject them.
+    if control.ok or accepted or refused:
+        learned = _learned(memory, accepted, refused, has_control=is_accepted(control))
     result = replace(result, memory=learned)
     if missed := tuple(name for name in accepted if name in learned.refused):
         result = replace(result, by_memory=True)

@@ -124,6 +124,7 @@ def _possibly_working(candidates: Sequence[Candidate]) -> list[Candidate]:
     - Drained addresses. If all are drained, those that fail their checks.
     - Those that do harm, if most reachable ones do not. A wrong check would show on those too.
     - Those with a proved harm, if most reachable ones have none, or if they have a second failure.
+      If all have one, they all stay: one that refuses the checks may have been repaired.
     - Unreachable ones, if others are known to work: one is overloaded and passes now and then, or
       at least half of all greet late, for which senders wait.
     """
@@ -140,7 +141,8 @@ def _possibly_working(candidates: Sequence[Candidate]) -> list[Candidate]:
     late = sum(Failure.STALLS in each.assessment.failures for each in reachable)
     others_work = 2 * late >= len(pool) or any(each.assessment.was_busy for each in reachable)
     addresses = {each.member.target.packed for each in left_out}
-    pool = [each for each in pool if each.member.target.packed not in addresses] or pool
+    if not all(_shows(each, _PROVED_HARM) for each in pool):
+        pool = [each for each in pool if each.member.target.packed not in addresses] or pool
     if others_work:
         pool = list(filter(_is_reachable, pool)) or pool
     return pool

@@ -33,16 +33,12 @@ def unchanged_majority(world, server):
     return _having(world, lambda node: node.works and belongs(node))
 
 
-def _is_healthy(moment, server, node):
-    return moment.state(server, node).assessment.counts_as_healthy
-
-
 def an_unchanged_majority_stays(moment, server):
     """6. Such nodes stay in DNS. If others pass the check, the status says that they differ."""
     world = moment.world
     majority = unchanged_majority(world, server)
     for node in majority:
-        if not _is_healthy(moment, server, node):
+        if not moment.is_healthy(server, node):
             yield Violation("6", "one of an unchanged majority is removed", node, True)
     untested = [node for node in majority if node.names in ({"spf"}, {"after-queue"})]
     if untested and any(node.works and not node.names for node in world.nodes):
@@ -66,7 +62,7 @@ def a_change_counts(moment, server):
     """7. However many nodes begin to do harm, they are removed while one node passes."""
     world = moment.world
     for node in world.nodes if has_witness(world, server) else ():
-        if has_changed(world, server, node) and _is_healthy(moment, server, node):
+        if has_changed(world, server, node) and moment.is_healthy(server, node):
             yield Violation("7", "a node that has begun to do harm is kept", node, True)
 
 
@@ -82,7 +78,7 @@ def is_unproved(world, server, node):
 def a_new_node_proves_itself(moment, server):
     """7. Such a node stays out."""
     for node in moment.world.nodes:
-        if is_unproved(moment.world, server, node) and _is_healthy(moment, server, node):
+        if is_unproved(moment.world, server, node) and moment.is_healthy(server, node):
             yield Violation("7", "a new node accepts what most others reject", node, True)
 
 
@@ -94,7 +90,7 @@ def needless_nodes_stay_out(moment, server):
         for node in world.nodes
         if tier_of(setup, node.number) == 1
         and is_sound(world, node)
-        and _is_healthy(moment, server, node)
+        and moment.is_healthy(server, node)
     ]
     for node in (world.nodes[number - 1] for number in moment.returned(server)):
         if healthy.count(pool_of(setup, node.number)) < setup.min_healthy:

@@ -114,7 +114,10 @@ def _behind_a_policy(world, node):
 
 def _no_witness(world, node):
     if "default" in world.setup.has:
-        return "bounces-rcpt" in node.names and not _has_witness(world, node, "rcpt")
+        is_hidden = any(not one.works and _meets(world, one, "listed") for one in world.nodes)
+        is_displaced = node.works and node.disturbs("ns1") and is_hidden
+        is_misjudged = "bounces-rcpt" in node.names or is_displaced
+        return is_misjudged and not _has_witness(world, node, "rcpt")
     return "bounces-data" in node.names and not _has_witness(world, node, "control")
 
 
@@ -166,6 +169,14 @@ def _minority(world, node):
     return node.works and _meets(world, node, "listed", "spf") and is_minority
 
 
+def _repaired_unseen(world, node):
+    was_unfiltered = any(step in SAMPLES for _, step in node.failed)
+    is_habit = node.names & {"no-scanner", "after-queue"}
+    return (
+        node.works and was_unfiltered and not is_habit and _meets(world, node, "banned", "listed")
+    )
+
+
 def _filler(world, node):
     is_rejecting = node.names & {"bounces-rcpt", "bounces-data", "listed", "spf"}
     return world.setup.min_healthy > 1 and node.effect in HARM and is_rejecting
@@ -200,6 +211,9 @@ LOOKALIKES = (
     Lookalike("Nothing passes, and the working nodes refuse the checks in a way that most do not.",
               "they bounce mail, or are off beside nodes that greet late", "left out; mail waits",
               "samples defers:all listed:1 end-defers:1", _minority),
+    Lookalike("A dead filter or scanner is repaired while its node refuses the checks.",
+              "it is still dead", "left out; mail waits",
+              "two-nodes dead-filter:1 banned:1 end-dead-filter:1 off:2", _repaired_unseen),
     Lookalike("Too few nodes pass for `min_healthy`, and a harmful one rejects the checks.",
               "the name server is on its block list", "returned, as configured",
               "min-healthy bounces-rcpt:all end-bounces-rcpt:1", _filler),

@@ -54,12 +54,16 @@ class Moment:
         """Return the state of a node's first address."""
         return self.states[server][self.targets(server)[node.number][0].key]
 
+    def is_healthy(self, server, node):
+        """Return whether a server's own checks let a node be in DNS, without failing open."""
+        return self.state(server, node).assessment.counts_as_healthy
+
     def world_after(self, event):
         admitted = [
             node.number
             for node in self.world.nodes
             for server in self.states
-            if node.is_new and self.state(server, node).assessment.counts_as_healthy
+            if node.is_new and self.is_healthy(server, node)
         ]
         return self.world.admitting(admitted).after(event)
 

@@ -67,6 +67,10 @@ SITUATIONS = {
         ("spf end-spf:1 off:2", {1, 3}),
     "a witness reboots beside nodes that have bounced mail from the start":
         ("samples add bounces-data:1-2 rebuild@ns1 off:3", {4}),
+    "at a first start, one node defers every message and one bounces it":
+        ("samples defers-data:1 bounces-data:2 rebuild@ns1", {3}),
+    "all scanners die, and one is repaired while its node rejects the checks":
+        ("samples dead-scanner:all listed:1 end-dead-scanner:1", {1, 2, 3}),
     # The properties would allow other answers here. Each row shows what one special case is for.
     "a passing fault hits only the virus that a node normally accepts":
         ("no-scanner rejects-by-chance:1 +end-rejects-by-chance:1", {1, 2, 3}),

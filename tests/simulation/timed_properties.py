@@ -17,18 +17,21 @@ _REMOVAL_SECONDS = {"off": 3.5, "greets-421": 3.5, "hung": 13.0, "stalls": 45.0}
 )
 _SHARED_STALL_SECONDS = 135.0
 _RETURN_SECONDS = 4.0
+_HANGING = {"hung", "greets-late", "stalls"}
 # fail2ban's defaults, and the reply codes that its filter for Postfix counts.
 _BAN_AT, _FIND_SECONDS, _COUNTED = 5, 600.0, re.compile(r"5..|45[04]")
 
 
 def a_majority_never_leaves(phases):
     """6. An unchanged majority is not removed even for a moment."""
+    disturbed = set()
     for phase in phases:
-        first = phase.moments[0]
         for node in fleet.unchanged_majority(phase.world, SERVER):
-            is_in = first.state(SERVER, node).assessment.counts_as_healthy
-            if is_in and not all(node.number in each.returned(SERVER) for each in phase.moments):
+            first, *later = (each.is_healthy(SERVER, node) for each in phase.moments)
+            if first and not all(later) and node.number not in disturbed:
                 yield Violation("6", "one of an unchanged majority leaves DNS", node)
+        # A probe that hangs fails after the fault has ended.
+        disturbed = {node.number for node in phase.world.nodes if node.names & _HANGING}
 
 
 def harm_never_enters(phases):
@@ -38,9 +41,9 @@ def harm_never_enters(phases):
         for node in world.nodes if fleet.has_witness(world, SERVER) else ():
             is_known = fleet.has_changed(world, SERVER, node)
             is_known = is_known or fleet.is_unproved(world, SERVER, node)
-            if not is_known or first.state(SERVER, node).assessment.counts_as_healthy:
+            if not is_known or first.is_healthy(SERVER, node):
                 continue
-            if any(each.state(SERVER, node).assessment.counts_as_healthy for each in phase.moments):
+            if any(each.is_healthy(SERVER, node) for each in phase.moments):
                 yield Violation("10", "a harmful node enters DNS", node)
 
 
@@ -55,7 +58,7 @@ def removals_are_in_time(phases):
         is_shared = name == "stalls" and len(broken) > 1
         seconds = _SHARED_STALL_SECONDS if is_shared else _REMOVAL_SECONDS[name]
         for node, moment in itertools.product(broken, phase.from_second(seconds)):
-            if node.proved and node.number in moment.returned(SERVER):
+            if node.proved and moment.is_healthy(SERVER, node):
                 yield Violation("10", f"{name}: not out within {seconds} s", node)
 
 
