@@ -402,18 +402,16 @@ def overridden(
     return assessed(_through_drain(state, after, settings), now, settings)
 
 
-def outvoted(
-    state: TargetState, now: float, settings: ProbeSettings, *, was_alone: bool = False
-) -> TargetState:
-    """Return the state after the cluster has outvoted its latest outage, which was no flapping.
-
-    If the target failed while this server `was_alone`, none of its failures counts any longer.
-    """
-    if was_alone:
-        return assessed(replace(state, flaps=STEADY), now, settings)
+def outvoted(state: TargetState, now: float, settings: ProbeSettings) -> TargetState:
+    """Return the state after the cluster has outvoted its latest outage, which was no flapping."""
     if state.verdict is Verdict.DOWN:
         return state
     return assessed(replace(state, flaps=state.flaps.before_fall or STEADY), now, settings)
+
+
+def undamped(state: TargetState, now: float, settings: ProbeSettings) -> TargetState:
+    """Return the state in which no earlier failure counts as flapping."""
+    return assessed(replace(state, flaps=STEADY), now, settings)
 
 
 def with_fast(state: TargetState, fast: CheckState) -> TargetState:

@@ -31,6 +31,7 @@ from rrdns.health.state import (
     reset,
     step,
     suspected,
+    undamped,
     with_fast,
 )
 from rrdns.health.watched import Passed, WatchedTarget
@@ -225,10 +226,13 @@ class Scheduler:
             self.check_anew(key)
 
     def note_outvoted(self, key: TargetKey, *, was_alone: bool = False) -> None:
-        """Do not count a target's latest outage as flapping, because the cluster outvoted it."""
+        """Do not count a target's latest outage as flapping, because the cluster outvoted it.
+
+        If the target failed while this server `was_alone`, none of its failures counts any longer.
+        """
         if (watched := self._watched.get(key)) is not None:
-            now, settings = self._clock(), watched.target.settings
-            self._enter(watched, outvoted(watched.state, now, settings, was_alone=was_alone))
+            change = undamped if was_alone else outvoted
+            self._enter(watched, change(watched.state, self._clock(), watched.target.settings))
 
     def check_anew(self, key: TargetKey) -> None:
         """Run all of a target's checks now, and discard the probes that are under way."""

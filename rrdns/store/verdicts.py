@@ -1,7 +1,8 @@
 """Saves health verdicts, so that a restarted server excludes dead nodes from the start."""
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -73,6 +74,12 @@ class VerdictFile:
 
         Restored verdicts keep the time of their last probe, and expire like any other verdict.
         """
+        sections: dict[str, Callable[[TargetState, Entry], TargetState]] = {
+            "refused_samples": _with_memory,
+            "must_pass": _with_owed_checks,
+            "new": lambda state, _: _pending(replace(state, is_new=True)),
+            "postmaster_refusals": partial(_with_refusals, monotonic_now, unix_now),
+        }
 
         def make(document: Entry) -> dict[TargetKey, TargetState]:
             states = {
@@ -80,30 +87,10 @@ class VerdictFile:
                 for entry in document["targets"]
                 if 0 <= unix_now - float(entry["probed"]) <= EXPIRY_SECONDS
             }
-            for entry in document.get("refused_samples", ()):
-                state = states.get(_key(entry)) or TargetState(monotonic_now)
-                memory = Memory(
-                    refused=frozenset(map(Sample, entry["samples"])),
-                    control=None if entry.get("control") is None else bool(entry["control"]),
-                    null_sender=bool(entry.get("null_sender") or entry.get("postmaster")),
-                    postmaster=bool(entry.get("postmaster")),
-                )
-                states[_key(entry)] = replace(state, memory=memory)
-            for entry in document.get("must_pass", ()):
-                state = states.get(_key(entry)) or TargetState(monotonic_now)
-                states[_key(entry)] = replace(
-                    state,
-                    must_pass=frozenset(map(CheckKind, entry["checks"])),
-                    assessment=state.assessment._replace(is_pending=True),
-                )
-            for entry in document.get("new", ()):
-                state = states.get(_key(entry)) or TargetState(monotonic_now)
-                assessment = state.assessment._replace(is_pending=True)
-                states[_key(entry)] = replace(state, is_new=True, assessment=assessment)
-            for entry in document.get("postmaster_refusals", ()):
-                state = states.get(_key(entry)) or TargetState(monotonic_now)
-                memory = _with_refusals(state.memory, entry, monotonic_now, unix_now)
-                states[_key(entry)] = replace(state, memory=memory)
+            for section, apply in sections.items():
+                for entry in document.get(section, ()):
+                    key = _key(entry)
+                    states[key] = apply(states.get(key) or TargetState(monotonic_now), entry)
             return states
 
         return restored(self.path, make) or {}
@@ -125,11 +112,32 @@ def _refusals_entry(memory: Memory, offset: float) -> Entry:
     }
 
 
-def _with_refusals(memory: Memory, entry: Entry, monotonic_now: float, unix_now: float) -> Memory:
+def _with_memory(state: TargetState, entry: Entry) -> TargetState:
+    memory = Memory(
+        refused=frozenset(map(Sample, entry["samples"])),
+        control=None if entry.get("control") is None else bool(entry["control"]),
+        null_sender=bool(entry.get("null_sender") or entry.get("postmaster")),
+        postmaster=bool(entry.get("postmaster")),
+    )
+    return replace(state, memory=memory)
+
+
+def _with_owed_checks(state: TargetState, entry: Entry) -> TargetState:
+    return _pending(replace(state, must_pass=frozenset(map(CheckKind, entry["checks"]))))
+
+
+def _pending(state: TargetState) -> TargetState:
+    return replace(state, assessment=state.assessment._replace(is_pending=True))
+
+
+def _with_refusals(
+    monotonic_now: float, unix_now: float, state: TargetState, entry: Entry
+) -> TargetState:
     # If the clock was set back, a time in the future would pause the check for that long.
     times = tuple(monotonic_now - max(0.0, unix_now - float(at)) for at in entry["at"])
     reply = replace(_result(entry["reply"]), started_at=max(times)) if entry["reply"] else None
-    return memory._replace(postmaster_refused_at=times, postmaster_refusal=reply)
+    memory = state.memory._replace(postmaster_refused_at=times, postmaster_refusal=reply)
+    return replace(state, memory=memory)
 
 
 def _probed_at(state: TargetState) -> float | None:

@@ -19,9 +19,7 @@ from simulation.conditions import (
     effect_of,
     replies_of,
 )
-from simulation.setups import tier_of
-
-_MAX_ANSWERS = 8
+from simulation.setups import MAX_ANSWERS, tier_of
 
 
 class Lookalike(NamedTuple):
@@ -82,7 +80,7 @@ def _never_accepted(world, node):
 
     # Such nodes count as healthy, so an answer can have none but them.
     is_displaced = any(refuses(one, "defers-rcpt", "defers-450") for one in world.nodes)
-    is_second_choice = node.disturbs("ns1") or len(world.nodes) > _MAX_ANSWERS
+    is_second_choice = node.disturbs("ns1") or len(world.nodes) > MAX_ANSWERS
     return refuses(node, "bounces-rcpt") or (node.works and is_displaced and is_second_choice)
 
 

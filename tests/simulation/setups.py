@@ -8,6 +8,7 @@ from support.worlds.tables import configure
 
 from rrdns.model.index import index_of
 
+MAX_ANSWERS = 8
 SAMPLES = {
     "sender": "rrdns@monitor.example.com",
     "recipient": "probe@check.example.com",
@@ -90,8 +91,9 @@ def configuration(setup, count, server="ns1"):
     health = {"helo": f"{server}.example.com"}
     health |= {"transaction": SAMPLES} if "samples" in has else {}
     health |= {"agent": {"port": 2599}} if "agent" in has else {}
+    limits = {"min_healthy": setup.min_healthy, "max_answers": MAX_ANSWERS}
     hosts = {
-        host: {"role": "primary", "pool": pool, "min_healthy": setup.min_healthy}
+        host: {"role": "primary", "pool": pool, **limits}
         for host, pool in (("mx1", "a"), ("mx2", "b" if setup.pools else "a"))
     }
     hosts["mx2"] |= {"fallback": "mx1"} if "fallback" in has else {}

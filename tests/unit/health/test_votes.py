@@ -4,7 +4,7 @@ import pytest
 from support.worlds.assessments import DEFAULTS, fast_state, fast_step, fresh
 
 from rrdns.health.damping import STEADY
-from rrdns.health.state import outvoted
+from rrdns.health.state import outvoted, undamped
 from rrdns.model.targets import Check, ProbeResult, ProbeSettings, Reason, Verdict
 
 UP, DOWN, UNKNOWN = Verdict.UP, Verdict.DOWN, Verdict.UNKNOWN
@@ -69,5 +69,5 @@ def test_a_server_that_was_alone_forgets_all_outages():
     held = outage(outage(fast_step(fresh(), OK, 0.0), 10.0), 20.0)
     down = fast_step(fast_step(held, REFUSED, 30.0), REFUSED, 31.0)
     for before in (held, down):
-        after = outvoted(before, 32.0, DEFAULTS, was_alone=True)
+        after = undamped(before, 32.0, DEFAULTS)
         assert (after.flaps, after.verdict) == (STEADY, before.verdict)

@@ -46,6 +46,8 @@ def selected(v4, v6="", need=1, drained="", **options):
         ("r r v", "", ("12", "")),
         ("r K K", "", ("1", "")),
         ("r r C", "", ("123", "")),
+        # If all do harm, the one that also rejects the checks may have been repaired.
+        ("k k K", "", ("123", "")),
         # Tier 1 may be broken, and tier 2 only refuse the checks.
         ("c 2t", "", ("12", "")),
         ("t 2t", "", ("12", "")),

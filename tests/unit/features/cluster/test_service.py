@@ -19,7 +19,7 @@ from rrdns.features.cluster.overrides import SharedOverrides
 from rrdns.features.cluster.pool import Pool
 from rrdns.features.cluster.quorum import Votes
 from rrdns.features.cluster.service import ClusterMember
-from rrdns.health.state import TargetState, outvoted
+from rrdns.health.state import TargetState, outvoted, undamped
 from rrdns.model.assessment import Evidence
 from rrdns.model.targets import ProbeResult, ProbeSettings, Reason, TargetKey, Verdict
 from rrdns.prober.messages import Outvoted, Report
@@ -107,7 +107,7 @@ class Server:
         while self.notices:
             notice = self.notices.pop(0)
             state = self.checks.states[notice.target]
-            state = outvoted(state, 1.0, ProbeSettings(), was_alone=notice.was_alone)
+            state = (undamped if notice.was_alone else outvoted)(state, 1.0, ProbeSettings())
             self.checks._enter({notice.target: state})
             self.part.observe({notice.target: state})
 
