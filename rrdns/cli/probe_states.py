@@ -99,6 +99,7 @@ def _result(sent: ResultEntry | None, entry: NodeEntry) -> ProbeResult | None:
         sent["phase"],
         sent["code"],
         sent["text"],
+        seconds=sent["seconds"],
         warning=warnings[-1] if warnings else None,
         tested=tuple(entry["tested"]) if reason is Reason.OK else (),
         by_memory=sent["by_memory"],

@@ -10,6 +10,7 @@ from enum import Enum, auto
 from typing import Final, NamedTuple
 
 from rrdns.health.state import TargetState
+from rrdns.health.transaction import is_slow
 from rrdns.model.targets import (
     CONTROL,
     Caution,
@@ -38,6 +39,7 @@ class Trait(Enum):
     - UNCHECKED: it has no result yet.
     - HAS_PASSED and ALWAYS_FAILED describe its past, so they last through outages and restarts.
     - UP: it is up, and its transaction check is configured. This has no subject and no family.
+    - MAY_BE_SLOW: the same, and its latest transaction was no quick pass.
     """
 
     PASSES = auto()
@@ -47,6 +49,7 @@ class Trait(Enum):
     HAS_PASSED = auto()
     ALWAYS_FAILED = auto()
     UP = auto()
+    MAY_BE_SLOW = auto()
 
 
 class Group(NamedTuple):
@@ -141,6 +144,12 @@ def is_out_for(subject: str, state: TargetState) -> bool:
     return earlier is not None and earlier.phase == _PHASES[subject] and not earlier.missed
 
 
+def was_quick(state: TargetState, settings: TransactionSettings) -> bool:
+    """Return whether a target has passed its latest transaction well within the timeout."""
+    result = _latest_result(state)
+    return result is not None and result.ok and not is_slow(result, settings)
+
+
 def _latest_result(state: TargetState) -> ProbeResult | None:
     return state.suspicion.result if state.suspicion else state.checks[CheckKind.TRANSACTION].last
 
@@ -151,6 +160,8 @@ def _groups(target: Target, state: TargetState) -> Iterator[Group]:
         return
     if state.verdict is Verdict.UP and not settings.is_implicit:
         yield Group(Trait.UP)
+        if not was_quick(state, settings):
+            yield Group(Trait.MAY_BE_SLOW)
     for subject in _subjects(settings):
         for trait in _traits(subject, state):
             yield Group(trait, subject, target.family)

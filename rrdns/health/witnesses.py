@@ -14,7 +14,7 @@ from dataclasses import replace
 from typing import Final, NamedTuple
 
 from rrdns.health import transaction
-from rrdns.health.fleet import Fleet, Group, Trait, is_out_for
+from rrdns.health.fleet import Fleet, Group, Trait, is_out_for, was_quick
 from rrdns.health.state import Suspicion, TargetState
 from rrdns.model.targets import CONTROL, CheckKind, Family, ProbeResult, Reason, Target
 
@@ -57,6 +57,18 @@ def compare(
         # The node may have been repaired along with its witness, so it is asked again first.
         return replace(result, memory=state.memory.unpaused())
     return failure
+
+
+def stall_peers(target: Target, state: TargetState, fleet: Fleet) -> Group:
+    """Return the nodes that must be slow too, if a node that stalls is to stay in DNS.
+
+    Quick nodes are no witnesses against a majority that has not been quick, as after a restart.
+    """
+    everyone, alike = Group(Trait.UP), Group(Trait.MAY_BE_SLOW)
+    settings = target.settings.transaction
+    has_changed = settings is not None and was_quick(state, settings)
+    is_majority = 2 * fleet.count(alike, target) >= fleet.count(everyone, target)
+    return alike if is_majority and not has_changed else everyone
 
 
 def _finding(

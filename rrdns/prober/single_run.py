@@ -172,7 +172,9 @@ class _Round:
         self.runs[target][run.kind] = run
         runs = self.runs[target].values()
         self.states[target] = _settled(self._before[target], runs, target, self._started_at)
-        self._note(target, self._suspects.get(target, self.states[target]))
+        # A stall that has not been compared yet must not make its node look down to the others.
+        if self.knows_others or run.result.reason is not Reason.STALLS:
+            self._note(target, self._suspects.get(target, self.states[target]))
 
     def _note(self, target: Target, state: TargetState) -> None:
         self._fleet.note(node_of(target, self._nodes[target]), target, state)

@@ -11,8 +11,9 @@ from dataclasses import replace
 from typing import Final
 
 from rrdns.health import postmaster, transaction
-from rrdns.health.fleet import Fleet, Group, Trait
+from rrdns.health.fleet import Fleet
 from rrdns.health.state import TargetState
+from rrdns.health.witnesses import stall_peers
 from rrdns.model.targets import (
     CONTROL,
     Caution,
@@ -62,7 +63,7 @@ async def check_transaction(
         if result.ok and result.warning is None and transaction.is_slow(result, _settings(target)):
             return replace(result, warning=_SLOW)
     elif result.reason is Reason.STALLS and fleet is not None:
-        others = fleet.pick(Group(Trait.UP), target, _COMPARED_NODES)
+        others = fleet.pick(stall_peers(target, state, fleet), target, _COMPARED_NODES)
         if await _are_all_slow(others, helo):
             return replace(result, reason=Reason.INCONCLUSIVE, warning=_SLOW)
     return result

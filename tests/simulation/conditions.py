@@ -81,6 +81,7 @@ CONDITIONS = {
     "bounces-data": Condition(Effect.BOUNCES, _each_message("554 5.7.1 Rejected"), "samples"),
     "dead-filter": Condition(Effect.UNFILTERED, _each_message(QUEUED), "samples"),
     "spf": Condition(Effect.CHECKS_ONLY, _each_message("554 5.7.1 Rejected"), "samples"),
+    "slow-filter": Condition(Effect.NONE, {"control": SLOW}, "only by name"),
     "rejects-by-chance": Condition(Effect.NONE, {"eicar": "554 5.7.1 Rejected"}, "only by name"),
     "after-queue": Condition(Effect.NONE, _each_message(QUEUED), "only by name"),
     "no-scanner": Condition(Effect.NONE, {"eicar": QUEUED}, "only by name"),

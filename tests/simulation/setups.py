@@ -69,6 +69,8 @@ SEARCHED = {
 }
 SETUPS = SEARCHED | {
     "two-addresses": Setup("default two-addresses"),
+    "one-quick": Setup("samples scanner", at_first="slow-filter:2-3"),
+    "fleet-five-quick": _fleet("samples scanner", "slow-filter:6-12", ""),
     "balancer": Setup("samples scanner fallback", pools=True),
 }
 

@@ -10,6 +10,8 @@ import pytest
 from support.stages.scheduler import VirtualLoop
 from support.waiting import DEADLINE_SECONDS
 
+from rrdns.selection.candidates import Eligibility
+from simulation import name_servers
 from simulation.lookalikes import LOOKALIKES
 from simulation.network import Network
 from simulation.scheduled import through_the_scheduler
@@ -72,6 +74,8 @@ SITUATIONS = {
     "all scanners die, and one is repaired while its node rejects the checks":
         ("samples dead-scanner:all listed:1 end-dead-scanner:1", {1, 2, 3}),
     # The properties would allow other answers here. Each row shows what one special case is for.
+    "a rejected test recipient is a failure in a majority too, because it shows a lost table":
+        ("samples bounces-rcpt:2-3 rebuild@ns1", {1}),
     "a passing fault hits only the virus that a node normally accepts":
         ("no-scanner rejects-by-chance:1 +end-rejects-by-chance:1", {1, 2, 3}),
     "SPF reaches the nodes one after another":
@@ -177,6 +181,26 @@ async def test_a_wrong_rule_is_reported_with_its_shortest_sequence(network, monk
         'make simulate ARGS="samples bounces-data:1"'
         "  # property 7: a node that has begun to do harm is kept",
     ]
+
+
+@pytest.mark.parametrize(
+    ("sequence", "rule", "fault"),
+    [
+        ("samples off:1", "_USABLE", (Eligibility.HEALTHY, Eligibility.FAILED)),
+        ("samples drain:1", "_USABLE", (Eligibility.HEALTHY, Eligibility.DRAINED)),
+        ("tiers repair", "_enough", lambda usable, _: usable),
+    ],
+    ids=["dead", "drained", "backup"],
+)
+@in_virtual_time
+async def test_a_needless_node_is_reported(network, monkeypatch, sequence, rule, fault):
+    monkeypatch.setattr(f"rrdns.selection.select.{rule}", fault)
+    # The wrong answers must stay out of the cache, which other tests share.
+    monkeypatch.setattr(name_servers, "_snapshot", name_servers._snapshot.__wrapped__)
+    setup, *words = sequence.split()
+    search = Search(setup, network)
+    await search.judge(tuple(words))
+    assert any("property 8" in line for line in search.report())
 
 
 @pytest.mark.slow

@@ -1,13 +1,18 @@
 """The rules keep their properties at every moment, and their times, in the real scheduler."""
 
+import asyncio
+
 import pytest
 from support.stages.scheduler import VIRTUAL_TIME
 
+from rrdns.health.state import new_state
+from rrdns.prober.single_run import run_once
 from simulation import timed_properties
+from simulation.network import Network
 from simulation.scheduled import SPACINGS, through_the_scheduler
 from simulation.search import random_sequence
-from simulation.setups import FLEETS
-from simulation.world import World
+from simulation.setups import FLEETS, SETUPS, configuration
+from simulation.world import Event, World
 
 # A sequence, and the seconds that pass after each of its events.
 SEQUENCES = {
@@ -45,9 +50,53 @@ async def assert_timely(sequence, seconds, spacing):
     assert not found, f'make simulate ARGS="{sequence}"  # {"; ".join(found)}'
 
 
+@pytest.mark.parametrize(("slow", "fails"), [("1", True), ("1-2", False), ("all", False)])
+def test_probe_without_a_server_compares_a_slow_node(monkeypatch, slow, fails):
+    _, index, _ = configuration(SETUPS["samples"], 3)
+    nodes = {each: index.used_by[each.key] for each in index.targets}
+    states = {each: new_state(each.settings, 0.0) for each in nodes}
+    with Network().plugged_in() as network:
+        network.world = World.of(SETUPS["samples"]).after(Event.of(f"slow-filter:{slow}"))
+        monkeypatch.setattr("rrdns.prober.single_run.probe_hosts", network.probe)
+        (outcome,) = asyncio.run(run_once(list(nodes)[:1], nodes, states))
+    assert bool(outcome.state.failed) is fails
+
+
+async def test_a_late_return_is_reported(monkeypatch):
+    monkeypatch.setattr("rrdns.health.state._after_transaction", lambda state, *_: state)
+    with pytest.raises(AssertionError, match="property 10: not back within"):
+        await assert_timely("two-nodes off:1 end-off:1", 5, "together")
+
+
 @pytest.mark.parametrize("sequence", SEQUENCES)
 async def test_a_sequence_with_staggered_checks(sequence):
     await assert_timely(sequence, SEQUENCES[sequence], "staggered")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("spacing", SPACINGS)
+@pytest.mark.parametrize(
+    ("sequence", "removed"),
+    [
+        ("one-quick restart@ns1 restart@ns1", set()),
+        ("one-quick restart@ns1 off:2 end-off:2", set()),
+        ("one-quick restart@ns1 drain:2 undrain:2", set()),
+        ("one-quick restart@ns1 end-slow-filter:2", set()),
+        ("fleet-five-quick rebuild@ns1 reset:all", set()),
+        ("one-quick restart@ns1 stalls:2", {2}),
+        ("samples slow-filter:1 rebuild@ns1", {1}),
+        ("samples slow-filter:2-3", {2, 3}),
+    ],
+)
+async def test_slow_nodes_stay_if_they_are_an_unchanged_majority(sequence, removed, spacing):
+    setup, *words = sequence.split()
+    phases = await through_the_scheduler(setup, words, 135, spacing)
+
+    def out(moment):
+        return {one.number for one in moment.world.nodes if not moment.is_healthy("ns1", one)}
+
+    assert out(phases[-1].moments[-1]) == removed
+    assert all(out(moment) <= removed | out(phases[-1].moments[0]) for moment in phases[-1].moments)
 
 
 @pytest.mark.slow

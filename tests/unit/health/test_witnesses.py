@@ -9,7 +9,7 @@ from rrdns.health.check_state import CheckState
 from rrdns.health.fleet import Fleet, Group, Trait
 from rrdns.health.postmaster import judge_postmaster, judge_sender
 from rrdns.health.transaction import judge_messages
-from rrdns.health.witnesses import Undecided, compare
+from rrdns.health.witnesses import Undecided, compare, stall_peers
 from rrdns.model.targets import (
     Caution,
     Check,
@@ -204,6 +204,17 @@ def test_a_node_counts_once_and_is_not_its_own_witness():
     nodes.run("ffaf")
     fleet.note("b", third, nodes.states[third])
     assert list(fleet.pick(up, first, 3)) == [fourth]
+
+
+@pytest.mark.parametrize(
+    ("seconds", "peers"), [("990", Trait.MAY_BE_SLOW), ("9900", Trait.UP), ("0990", Trait.UP)]
+)
+def test_an_unchanged_majority_of_slow_nodes_is_compared_among_itself(seconds, peers):
+    nodes = Nodes()
+    for digit in seconds:
+        nodes.take(nodes.add(), replace(ACCEPTED, seconds={"rcpt": float(digit)}))
+    suspect = nodes.targets[0]
+    assert stall_peers(suspect, nodes.states[suspect], nodes.fleet) == Group(peers)
 
 
 def test_the_nodes_take_turns_at_being_asked():
