@@ -52,10 +52,13 @@ os.environ["PATH"] = f"/opt/caddy/bin:{os.environ.get('PATH', os.defpath)}:/usr/
 
 # The longest test files start first, so that a parallel run does not wait for them at the end.
 LONGEST = (
+    "test_simulation.py",
     "test_image.py",
+    "test_node_recipe.py",
     "test_packaging.py",
     "test_bench.py",
     "test_fuzz_native.py",
+    "test_timing.py",
     "test_upgrade.py",
     "test_alerts.py",
     "test_cluster.py",
