@@ -148,7 +148,9 @@ def step(
     state: TargetState, kind: CheckKind, result: ProbeResult, now: float, settings: ProbeSettings
 ) -> TargetState:
     """Return the state after one more result of one of the target's checks."""
-    check = after_result(state.checks[kind], result, now, rules(kind, settings))
+    # A result keeps its time while it waits to be compared with other nodes.
+    at = state.suspicion.since if state.suspicion and kind is CheckKind.TRANSACTION else now
+    check = after_result(state.checks[kind], result, at, rules(kind, settings))
     before, checks = state, {**state.checks, kind: check}
     state = replace(state, checks=checks, memory=result.memory or state.memory)
     if kind is CheckKind.FAST and before.fast.verdict is Verdict.DOWN and check.successes:

@@ -88,19 +88,22 @@ def _finding(
     result, is_sample = suspicion.result, bool(suspicion.failure.missed)
     stands = is_out_for(subject, state)
     is_out = stands or state.is_new
+
+    def count(trait: Trait, family: Family) -> int:
+        return fleet.count(Group(trait, subject, family), target)
+
     for family in sorted(Family, key=lambda each: each is not target.family):
-        count = {trait: fleet.count(Group(trait, subject, family), target) for trait in Trait}
         witnesses = Group(_witness_trait(subject, state), subject, family)
         # A node that is out does not get in because its witnesses are rebooting.
-        against = count[Trait.HAS_PASSED if is_out else witnesses.trait]
-        alike = 0 if result.by_memory else count[Trait.ALWAYS_FAILED]
-        unchecked = count[Trait.UNCHECKED]
+        against = count(Trait.HAS_PASSED if is_out else witnesses.trait, family)
+        alike = 0 if result.by_memory else count(Trait.ALWAYS_FAILED, family)
+        unchecked = count(Trait.UNCHECKED, family)
         if alike and alike >= against + unchecked:
             return False
         is_outnumbered = result.by_memory or against > alike + unchecked
         if is_outnumbered and is_out and is_sample:
             return True
-        if is_outnumbered and count[witnesses.trait]:
+        if is_outnumbered and count(witnesses.trait, family):
             # A witness's last pass may be older than a cause that all nodes share.
             if stands or result.is_repeated or fleet.is_renewed(witnesses, target, suspicion.since):
                 return True
@@ -108,7 +111,7 @@ def _finding(
                 return witnesses
         if unchecked and may_wait:
             return Group(Trait.UNCHECKED, subject, family)
-        if count[Trait.REJECTS]:
+        if count(Trait.REJECTS, family):
             # So all nodes stay in DNS when a DMARC record or a block list reaches them one by one.
             return False
     return stands

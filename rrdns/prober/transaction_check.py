@@ -34,7 +34,7 @@ _COMPARED_NODES: Final = 3
 _PATIENCE: Final = 5
 _SLOW: Final = CheckWarning(
     Caution.SLOW,
-    "other nodes are slow too: check whether a DNS block list or a shared scanner is slow",
+    "other nodes have been slow too: check whether a DNS block list or a shared scanner is slow",
 )
 
 

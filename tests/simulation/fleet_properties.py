@@ -5,6 +5,7 @@ The checks have all that they need here, so no look-alike excuses a violation.
 
 import re
 
+from rrdns.model.targets import Caution
 from simulation.conditions import HARM, SAMPLES, Effect
 from simulation.properties import Violation, is_sound
 from simulation.setups import pool_of, tier_of
@@ -108,7 +109,8 @@ def reports_about_others_are_true(moment, server):
     world = moment.world
     for node in world.nodes:
         state = moment.state(server, node)
-        texts = [warning.text for _, warning in state.warnings]
+        # The warning about slow nodes describes the past, which the timed properties judge.
+        texts = [each.text for _, each in state.warnings if each.caution is not Caution.SLOW]
         texts += [check.last.text or "" for check in state.failed.values() if check.last]
         failed = node.seen_by(server, world.setup).failed
         for text in texts if failed else ():

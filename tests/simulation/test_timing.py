@@ -34,6 +34,8 @@ LONG_SEQUENCES = {
     "default listed:all end-listed:1 reset:1 restart@ns1 restart@ns1": 100,
     "default defers-450:1 drain:1 undrain:1 off:1 end-off:1": 100,
     "two-addresses bounces-rcpt:1 defers-450:2": 700,
+    "one-quick restart@ns1 end-slow-filter:2 +spf:3": 60,
+    "one-quick bounces-data:all end-bounces-data:1 drain:2 dead-scanner:3": 4,
     "fleet stalls:1 repair stalls:2-12": 150,
 }
 

@@ -6,6 +6,7 @@ Each function gets the phases of the run, and yields the violations.
 import itertools
 import re
 
+from rrdns.model.targets import Caution
 from simulation import fleet_properties as fleet
 from simulation.network import TRANSACTION_SECONDS
 from simulation.properties import Violation
@@ -70,7 +71,8 @@ def returns_are_in_time(phases):
             continue
         seconds = _RETURN_SECONDS + 3 * TRANSACTION_SECONDS * ("samples" in phase.world.setup.has)
         for node, moment in itertools.product(phase.world.nodes, phase.from_second(seconds)):
-            is_due = node.works and phase.event.concerns(node)
+            # The return waits for the test messages, which a slow filter delays.
+            is_due = node.works and phase.event.concerns(node) and "slow-filter" not in node.names
             if is_due and node.number not in moment.returned(SERVER):
                 yield Violation("10", f"not back within {seconds} s", node)
 
@@ -105,6 +107,17 @@ def reports_are_true(phases):
         yield from fleet.reports_about_others_are_true(phase.moments[-1], SERVER)
 
 
+def shared_delays_are_true(phases):
+    """9. If a warning says that other nodes have been slow too, one has."""
+    slow = set()
+    for phase in phases:
+        slow |= {one.number for one in phase.world.nodes if one.names & {"stalls", "slow-filter"}}
+        for node in phase.world.nodes:
+            cautions = {each.caution for _, each in phase.moments[-1].state(SERVER, node).warnings}
+            if Caution.SLOW in cautions and slow <= {node.number}:
+                yield Violation("9", "no other node has been slow", node)
+
+
 PROPERTIES = (
     a_majority_never_leaves,
     harm_never_enters,
@@ -112,6 +125,7 @@ PROPERTIES = (
     returns_are_in_time,
     fail2ban_bans_nobody,
     reports_are_true,
+    shared_delays_are_true,
 )
 
 
