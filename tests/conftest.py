@@ -58,6 +58,7 @@ LONGEST = (
     "test_packaging.py",
     "test_bench.py",
     "test_fuzz_native.py",
+    "test_fleets.py",
     "test_timing.py",
     "test_upgrade.py",
     "test_alerts.py",
