@@ -92,6 +92,8 @@ class Config:
     - `transfers` is None if there are neither secondaries nor TSIG keys.
     - `intake` describes the zones that we transfer from primaries.
     - `sections` holds the settings of the other features, which `Section.of` reads.
+    - `unloaded` names the domain sources for which this server has no content yet. Their domains
+      are unknown, so `domains` and `zones` are incomplete.
     """
 
     path: str
@@ -110,6 +112,7 @@ class Config:
     transfers: Transfers | None = None
     intake: PrimarySettings = field(default_factory=PrimarySettings)
     sections: Mapping[str, object] = field(default_factory=dict)
+    unloaded: frozenset[str] = frozenset()
 
     def hosts(self) -> Iterator[Host]:
         """Yield the hosts of all zones, in the configuration's order."""
