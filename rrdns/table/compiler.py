@@ -52,13 +52,15 @@ def compile_table(snapshot: Snapshot, generation: int, previous: Table | None = 
     old = previous.snapshot
     turned = _changed_hosts(old.answers, snapshot.answers)
     rotors, numbers = _rotors(previous, snapshot.answers, turned)
-    profiles, names = previous.profiles, {}
+    profiles = previous.profiles
+    names: dict[Name, Node | None] = {}
     # Skip recompiling profiles and names if only health states changed and no zone is signed: then
     # only the hosts' address entries are affected.
     if snapshot.signed or not all(map(is_, _sources(old), _sources(snapshot))):
         profiles = _profiles(previous, snapshot)
         resigned = _resigned_zones(old, snapshot, turned)
-        names = dict(_changed_names(old, snapshot, profiles, numbers, resigned))
+        names = dict(_reprofiled_domains(previous, profiles))
+        names.update(_changed_names(old, snapshot, profiles, numbers, resigned))
     hosts: dict[Name, Node] = {}
     for key in turned:
         host, rrtype = key
@@ -207,6 +209,21 @@ def _changed_names(
             yield name, Node({}, None, is_above=True)
         else:
             yield name, owner
+
+
+def _reprofiled_domains(
+    previous: Table, profiles: Mapping[str, Node]
+) -> Iterator[tuple[Name, Node | None]]:
+    """Yield the recently added domains whose profile has a new node, each with that node.
+
+    The table stores the profile's node under each of these names. The node also changes while the
+    profile stays the same, when signing begins or a key is rolled.
+    """
+    had = previous.profiles
+    changed = {name for name, node in profiles.items() if had.get(name, node) is not node}
+    for name, profile in newer_domains(previous.snapshot.domains).items() if changed else ():
+        if profile and profile.name in changed and previous.names.get(name) is had[profile.name]:
+            yield name, profiles[profile.name]
 
 
 def _resigned_zones(old: Snapshot, new: Snapshot, turned: Sequence[HostKey]) -> Collection[Name]:
