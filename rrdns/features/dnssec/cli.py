@@ -114,16 +114,23 @@ def _warn(report: dict[str, Any]) -> None:
 @dnssec.command(short_help="Start a key rollover.")
 @click.argument("name", metavar="NAME|profile:PROFILE", type=HolderName())
 @click.option("--ds-seen", is_flag=True, help="Confirm that the parent has only the new DS.")
+@click.option(
+    "--key-seen",
+    is_flag=True,
+    help="Confirm that the name servers that do not answer have the new key, or are gone for good.",
+)
 @json_option
 @config_option()
 @click.pass_obj
-def roll(path: str, name: str, ds_seen: bool, as_json: bool) -> None:
+def roll(path: str, name: str, key_seen: bool, ds_seen: bool, as_json: bool) -> None:
     """Start a key rollover for a zone, or for all domains of a profile.
 
     Both keys sign until the parent publishes the new DS and the old DS has expired from caches.
     With dnssec.parent_resolver, the server detects the new DS. Otherwise confirm it with --ds-seen.
     """
-    _change(path, name, "roll", confirmed=ds_seen, as_json=as_json)
+    if key_seen and ds_seen:
+        raise click.UsageError("--key-seen and --ds-seen confirm different steps: give one of them")
+    _change(path, name, "key-seen" if key_seen else "roll", confirmed=ds_seen, as_json=as_json)
 
 
 @dnssec.command(short_help="Turn off DNSSEC for a zone safely.")
@@ -277,6 +284,7 @@ def _change(path: str, name: str, action: str, *, confirmed: bool, as_json: bool
     report = client.post_signed(server, name, action, confirmed=confirmed)
     if before is not None:
         changed = any(before[key] != report[key] for key in ("state", "keys"))
+        changed |= action == "key-seen" and before["next"] != report["next"]
         print_json({"ok": True, "changed": changed, **report})
         return
     for line in _lines(report):

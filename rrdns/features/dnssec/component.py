@@ -48,6 +48,7 @@ class Dnssec(Component):
     def adopt(self, config: Config) -> None:
         """Use the signatures that were prepared for this configuration."""
         self.signing.adopt(config)
+        self.rollovers.note_keys()
 
     def troubles(self) -> Iterable[str]:
         """Describe the zones whose keys are missing or unusable."""

@@ -2,7 +2,7 @@
 
 from rrdns.dns.client.replies import records
 from rrdns.dns.client.resolver import DnsClient, ResolverUnavailableError
-from rrdns.features.dnssec.rollover import Parent
+from rrdns.features.dnssec.rollover import UNKNOWN_TTL_SECONDS, Parent
 from rrdns.model.names import Name
 from rrdns.model.rrtypes import DS, NOERROR, NXDOMAIN, RCODE_MNEMONICS, RRSIG, SOA
 
@@ -13,8 +13,8 @@ _COVERED, _TTL = slice(0, 2), slice(4, 8)
 async def query_parent_ds(dns_client: DnsClient, apex: Name, now: int) -> Parent:
     """Return the parent's DS records; raises ResolverUnavailableError without a reliable answer.
 
-    A cache counts TTLs down, so the original TTL is taken from the RRSIG if there is one (RFC 4034,
-    section 3.1.4).
+    A cache counts TTLs down, so the original TTL is taken from the RRSIG (RFC 4034, section 3.1.4).
+    Without one, the TTL in the reply is only a lower bound.
     """
     reply = await dns_client.query(apex, DS, validated=False, dnssec_ok=True)
     if reply is None:
@@ -30,10 +30,10 @@ async def query_parent_ds(dns_client: DnsClient, apex: Name, now: int) -> Parent
             " instead of the parent's: set dnssec.parent_resolver to another resolver"
         )
     found = records(reply, DS, apex)
-    ttls = [ttl for _, ttl in found]
-    ttls += [
+    original = [
         int.from_bytes(rdata[_TTL], "big")
         for rdata, _ in records(reply, RRSIG, apex)
-        if found and rdata[_COVERED] == DS.to_bytes(2, "big")
+        if rdata[_COVERED] == DS.to_bytes(2, "big")
     ]
-    return Parent(frozenset(rdata for rdata, _ in found), max(ttls, default=0), now)
+    ttls = [ttl for _, ttl in found] + (original or [UNKNOWN_TTL_SECONDS])
+    return Parent(frozenset(rdata for rdata, _ in found), max(ttls) if found else 0, now)

@@ -23,7 +23,7 @@ from rrdns.features.dnssec.peer_key_lookup import (
     query_peer_keys,
     secondaries,
 )
-from rrdns.features.dnssec.rollover import first_timing, has_ds
+from rrdns.features.dnssec.rollover import Phase, first_timing, has_ds, phase
 from rrdns.features.dnssec.shared_keys import Keys, like_others, profile_of, take
 from rrdns.features.dnssec.signed_zone_list import holder_text
 from rrdns.features.dnssec.zones import Holder, contents_of, owner_of
@@ -37,8 +37,8 @@ _log = logging.getLogger("rrdns")
 # Timeouts for querying peers. The one at startup is short, because the server waits for it.
 _START_SECONDS = 0.5
 _SECONDS = 1.5
-# If several servers start signing at once, the first in `nameservers` generates the key. The rest
-# wait this long and query again.
+# If several servers start signing at once, the first generates the key. The rest wait this long
+# for each server before them, and query again.
 _TURN_SECONDS = 3.0
 _QUESTIONS_PER_SECOND = 100.0
 _IF_LOST = ". If the key files are lost, see rrdns dnssec generate --help"
@@ -50,6 +50,10 @@ class FirstKeyError(KeyFileError):
 
 class ForeignKeyError(KeyFileError):
     """The zone is signed with a key that this server does not have."""
+
+
+class SilentPeerError(KeyFileError):
+    """The peer that generates first keys is silent, so the zone stays unsigned for now."""
 
 
 class UndecidedError(KeyFileError):
@@ -64,18 +68,20 @@ def first_keys(
     *,
     is_start: bool,
     existing: Mapping[Holder, Keys] | None = None,
+    signed_elsewhere: Collection[Holder] = (),
 ) -> tuple[dict[Holder, Keys], dict[Holder, KeyFileError]]:
     """Create first keys for zones and profiles; return the keys, and an error for each refusal.
 
     `existing` holds the existing keys. They are needed because profiles and their customers' hosted
     zones start with a shared key. A profile gets its key only with its first domain, because until
-    then there is no name to query the peers for.
+    then there is no name to query the peers for. The zones in `signed_elsewhere` were seen with
+    another key, so they get none while any server is silent.
     """
     keys: dict[Holder, Keys] = {}
     all_keys = ChainMap(keys, dict(existing or {}))
     shared = {holder: like_others(config, holder, all_keys, now) for holder in holders}
     queries, refusals = _plan_queries(config, directory, shared)
-    more, silent = _query_peers(config, queries, shared, is_start=is_start)
+    more, silent = _query_peers(config, queries, shared, signed_elsewhere, is_start=is_start)
     refusals |= more
     for holder, each in queries.items():
         profile = profile_of(config, holder)
@@ -123,7 +129,7 @@ def _plan_queries(
             each = each._replace(apex=whole.get(str(holder)))
         # Peers generate a first key in list order. A server that only copies an existing key need
         # not wait for the peers before it.
-        queries[holder] = each._replace(place=0) if keys else each
+        queries[holder] = each._replace(place=0, earlier=()) if keys else each
         if not (keys or config.dnssec.generate or profile_of(config, holder)):
             refusals[holder] = directory.lacks(holder_text(holder))
     return queries, refusals
@@ -133,6 +139,7 @@ def _query_peers(
     config: Config,
     queries: Mapping[Holder, PeerKeyQuery],
     shared: Mapping[Holder, Keys],
+    signed_elsewhere: Collection[Holder],
     *,
     is_start: bool,
 ) -> tuple[dict[Holder, KeyFileError], dict[Holder, str]]:
@@ -151,11 +158,21 @@ def _query_peers(
             why = _foreign_key_message(config, holder, each, shared[holder]) or parents.get(holder)
             if why is not None:
                 refusals[holder] = ForeignKeyError(why)
+            elif holder in signed_elsewhere:
+                unknown = [one.address for one in queries[holder].others if each.get(one) is None]
+                if holder not in parents:
+                    unknown.append("dnssec.parent_resolver")
+                if unknown:
+                    refusals[holder] = _still_foreign(config, holder, unknown)
             silent[holder] = ", ".join(one.address for one, keys in each.items() if keys is None)
         # A peer that is down fails at once. One that timed out may just be slow: retry later.
         is_late = is_start and time.monotonic() - begun >= seconds
+        for holder, query in queries.items():
+            missing = [one.address for one in query.earlier if seen[holder].get(one, ()) is None]
+            if missing and holder not in refusals:
+                refusals[holder] = _silent_peer(holder, missing)
         queries = {
-            holder: each._replace(place=0)
+            holder: each._replace(place=max(each.place - 1, 0))
             for holder, each in queries.items()
             if holder not in refusals and (each.place or (is_late and silent[holder]))
         }
@@ -166,6 +183,23 @@ def _query_peers(
         if queries:
             time.sleep(_TURN_SECONDS)
     return refusals, silent
+
+
+def _still_foreign(config: Config, holder: Holder, unknown: Iterable[str]) -> ForeignKeyError:
+    return ForeignKeyError(
+        f"{holder_text(holder)} was signed with a key that is not here, and {', '.join(unknown)}"
+        f" gives no answer for it now: copy the key files to {config.dnssec.keys}, and run rrdns"
+        f" reload{_IF_LOST}"
+    )
+
+
+def _silent_peer(holder: Holder, addresses: Iterable[str]) -> SilentPeerError:
+    name = holder_text(holder)
+    return SilentPeerError(
+        f"{name} is not signed yet, because {', '.join(addresses)} does not answer and may have its"
+        " key: copy the key files from there, and run rrdns reload. If no server has a key, run"
+        f" `rrdns dnssec generate {name}` instead of copying"
+    )
 
 
 def _foreign_key_message(config: Config, holder: Holder, seen: Seen, ours: Keys) -> str | None:
@@ -180,18 +214,25 @@ async def _query(
     queries: Mapping[Holder, PeerKeyQuery],
     shared: Mapping[Holder, Keys],
     seconds: float,
-) -> tuple[dict[Holder, Seen], dict[Holder, str]]:
+) -> tuple[dict[Holder, Seen], dict[Holder, str | None]]:
     """Query the peers and the parent zones for existing keys.
 
     Returns the peers' DNSKEYs by zone, and a message for each zone whose parent has a DS record
-    that matches none of this server's keys.
+    that matches none of this server's keys. That is None for the other zones, and absent if the
+    lookup failed.
     """
-    resolver, parents = config.dnssec.parent_resolver, dict[Holder, str]()
+    resolver = config.dnssec.parent_resolver
+    if resolver is not None and is_example(resolver.address):
+        resolver = None
+    parents: dict[Holder, str | None] = {
+        holder: None for holder in queries if resolver is None or isinstance(holder, str)
+    }
 
     async def query_parents(dns_client: DnsClient) -> None:
         for holder in queries:
             if isinstance(holder, bytes):
                 ds = await query_parent_ds(dns_client, holder, 0)
+                parents[holder] = None
                 if any(has_ds(holder, key, ds) for key in shared[holder]):
                     continue
                 for rdata in ds.rdatas:
@@ -201,7 +242,7 @@ async def _query(
                     parents[holder] = f"{why}, {where}{_IF_LOST}"
 
     poller = None
-    if resolver is not None and not is_example(resolver.address):
+    if resolver is not None:
         poller = asyncio.create_task(query_parents(DnsClient(resolver, _QUESTIONS_PER_SECOND)))
     replies = await query_peer_keys(queries.values(), seconds)
     if poller is not None:
@@ -231,6 +272,12 @@ def key_mismatch_message(
     for server, theirs in seen.items():
         if theirs is None or theirs == ours:
             continue
+        if ours and not theirs and phase(all_keys, now) in (Phase.WITHDRAWING, Phase.LEAVING):
+            return (
+                f"{server.address} no longer signs {name}: copy that server's key files to this"
+                " one, and reload. If the parent still has a DS, copy this server's key files"
+                " there instead"
+            )
         if ours and not theirs:
             return (
                 f"{server.address} serves {name} without signatures: sign the zone on that server"
@@ -250,8 +297,9 @@ def key_mismatch_message(
         tag = tag_of(rdata)
         if ours:
             return (
-                f"{server.address} signs {name} with another key ({tag}): choose one of the two"
-                " keys, copy its files to both servers, and remove the files of the other key"
+                f"{server.address} signs {name} with another key ({tag}): keep the key whose DS is"
+                " at the parent, or either one if there is none. Copy the key files of its server"
+                " to the other server, and remove the files of the other key"
             )
         where = _missing(config, holder, rdata[3], tag)
         return f"{server.address} signs {name} with the key {tag}, {where}{_IF_LOST}"
@@ -279,7 +327,8 @@ def _partial_mismatch_message(
     if key.timing.sync_delete is not None:
         return (
             f"at {server.address}, the key {key.tag} of {name} is retired: copy that server's key"
-            " files to this one, and reload"
+            " files to this one, and reload. If the parent still has the DS of that key, copy this"
+            " server's key files there instead"
         )
     text = f"copy {key.file_stem}.* there, and reload"
     return f"{server.address} lacks the key {key.tag} of {name}: {text}"

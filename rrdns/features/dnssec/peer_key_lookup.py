@@ -6,11 +6,13 @@ with a different key would be bogus.
 
 import asyncio
 import ipaddress
-from collections.abc import Iterable, Iterator, Mapping
+import socket
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from contextlib import suppress
 from typing import NamedTuple
 
 from rrdns.dns.client.exchange import encoded, exchange
-from rrdns.dns.client.own_addresses import is_local
+from rrdns.dns.client.own_addresses import is_local, is_this_one
 from rrdns.dns.client.replies import read_reply, records
 from rrdns.features.peers.model import PEERS
 from rrdns.model.endpoints import Endpoint
@@ -32,15 +34,17 @@ class PeerKeyQuery(NamedTuple):
     """The peers to query for the keys of a zone or profile, and the apex to query for.
 
     - `apex`: None for a profile without domains.
-    - `place`: the number of peer addresses listed before ours, or 0 if ours is unknown.
+    - `place`: how many turns to wait before generating a first key, so that only one server does.
     - `unknown`: name servers that cannot be queried, because no zone of this server has their
       addresses.
+    - `earlier`: the servers that `peers.servers` lists before this one.
     """
 
     apex: Name | None
     others: tuple[Endpoint, ...] = ()
     place: int = 0
     unknown: tuple[Name, ...] = ()
+    earlier: tuple[Endpoint, ...] = ()
 
 
 def secondaries(config: Config) -> Iterator[Endpoint]:
@@ -65,19 +69,54 @@ def peer_key_query(
     by_name = {name: tuple(_addresses(config, name)) for name in names}
     addresses = [address for name in names for address in by_name[name]]
     ours = [_is_ours(config, address) for address in addresses]
-    first = ours.index(True) if True in ours else 0
-    others = [each for each in PEERS.of(config).servers if each not in config.server.listen]
+    listed = PEERS.of(config).servers
+    own = [each for each in listed if is_this_one(each, config.server.listen)]
+    earlier = tuple(listed[: listed.index(own[0])]) if own else ()
+    peers = [each for each in listed if each not in own]
+    others = peers.copy()
     others += [
         Endpoint(address, _PORT)
         for address, is_ours in zip(addresses, ours, strict=True)
         if not is_ours and not is_example(address)
     ]
-    place = sum(Endpoint(address, _PORT) in others for address in addresses[:first])
+    if True in ours:
+        place = sum(Endpoint(each, _PORT) in others for each in addresses[: ours.index(True)])
+    else:
+        place = sum(_goes_first(config, peer, own, earlier) for peer in peers)
     unknown = [] if PEERS.of(config).servers else [name for name in names if not by_name[name]]
     if len(unknown) == 1 and True not in ours:
         # No known address is ours, so the one unknown name server must be this server.
         unknown.clear()
-    return PeerKeyQuery(apex, tuple(dict.fromkeys([*others, *more])), place, tuple(unknown))
+    asked = tuple(dict.fromkeys([*others, *more]))
+    return PeerKeyQuery(apex, asked, place, tuple(unknown), earlier)
+
+
+def _goes_first(
+    config: Config, peer: Endpoint, own: Sequence[Endpoint], earlier: Collection[Endpoint]
+) -> bool:
+    """Return whether a peer's turn comes before ours; `own` are our entries in `peers.servers`.
+
+    The lower address goes first, because the peers' lists may differ in order or omit the server
+    itself.
+    """
+    theirs = ipaddress.ip_address(peer.address)
+    listening = [each.address for each in config.server.listen]
+    for address in (*(each.address for each in own), *listening):
+        ours = ipaddress.ip_address(address)
+        if ours.is_unspecified:
+            ours = ipaddress.ip_address(_source_address(peer) or address)
+        if ours.version == theirs.version and ours.is_loopback == theirs.is_loopback:
+            return peer in earlier if ours == theirs else theirs.packed < ours.packed
+    return False
+
+
+def _source_address(server: Endpoint) -> str | None:
+    """Return this machine's address on the route to a server; a UDP connect sends nothing."""
+    family = socket.AF_INET6 if ":" in server.address else socket.AF_INET
+    with suppress(OSError), socket.socket(family, socket.SOCK_DGRAM) as probe:
+        probe.connect((server.address, server.port))
+        return str(probe.getsockname()[0])
+    return None
 
 
 def _addresses(config: Config, name: Name) -> Iterator[str]:
@@ -103,8 +142,10 @@ def _is_ours(config: Config, address: str) -> bool:
     return is_local(address)
 
 
-async def query_peer_keys(queries: Iterable[PeerKeyQuery], seconds: float) -> list[Seen]:
-    """Query all peers for DNSKEY records within `seconds`; return one result for each zone."""
+async def query_peer_keys(
+    queries: Iterable[PeerKeyQuery], seconds: float, rrtype: int = DNSKEY
+) -> list[Seen]:
+    """Query all peers for DNSKEY or DS records within `seconds`; return a result for each zone."""
     until = asyncio.get_running_loop().time() + seconds
     at_once = asyncio.Semaphore(_MAX_AT_ONCE)
 
@@ -112,15 +153,17 @@ async def query_peer_keys(queries: Iterable[PeerKeyQuery], seconds: float) -> li
         if each.apex is None:
             return {}
         results = await asyncio.gather(
-            *(_query(each.apex, one, until, at_once) for one in each.others)
+            *(_query(each.apex, rrtype, one, until, at_once) for one in each.others)
         )
         return {server: keys for seen in results for server, keys in seen.items()}
 
     return await asyncio.gather(*map(ask, queries))
 
 
-async def _query(apex: Name, server: Endpoint, until: float, at_once: asyncio.Semaphore) -> Seen:
-    """Query one server for a zone's DNSKEY records, and return {server: records}.
+async def _query(
+    apex: Name, rrtype: int, server: Endpoint, until: float, at_once: asyncio.Semaphore
+) -> Seen:
+    """Query one server for a zone's DNSKEY or DS records, and return {server: records}.
 
     The value is None if the query failed. The dict is empty if the server does not serve the zone.
     """
@@ -128,10 +171,10 @@ async def _query(apex: Name, server: Endpoint, until: float, at_once: asyncio.Se
     async with at_once:
         while (left := until - now()) > 0:
             begun, seconds = now(), min(left, _TRY_SECONDS)
-            reply = await exchange(encoded(apex, DNSKEY, 0, dnssec_ok=True), server, seconds)
+            reply = await exchange(encoded(apex, rrtype, 0, dnssec_ok=True), server, seconds)
             message = None if reply is None else read_reply(reply)
             if message is not None and message.rcode in (NOERROR, REFUSED, NOTAUTH):
-                keys = frozenset(rdata for rdata, _ in records(message, DNSKEY, apex))
+                keys = frozenset(rdata for rdata, _ in records(message, rrtype, apex))
                 is_served = keys or records(message, SOA, apex, authority=True)
                 return {server: keys} if is_served else {}
             if message is not None or now() - begun < seconds / 2:

@@ -4,7 +4,7 @@ import asyncio
 import itertools
 import logging
 import time
-from collections.abc import Awaitable, Callable, Iterable
+from collections.abc import Iterable
 from contextlib import AsyncExitStack
 
 from rrdns.features.dnssec.first_keys import key_mismatch_message, unreachable_warning
@@ -28,19 +28,10 @@ _ROUNDS = 40
 
 
 class PeerKeys(Component):
-    """Compares our keys with the peers'; `mismatches` has a message for each zone that differs.
+    """Compares our keys with the peers'; `mismatches` has a message for each zone that differs."""
 
-    `postpone` is called for such a zone in every round, to delay its rollover.
-    """
-
-    def __init__(
-        self,
-        publisher: Publisher,
-        signing: Signing,
-        postpone: Callable[[Holder], Awaitable[None]],
-    ) -> None:
+    def __init__(self, publisher: Publisher, signing: Signing) -> None:
         self.mismatches: dict[Holder, str] = {}
-        self._postpone = postpone
         self._publisher = publisher
         self._signing = signing
 
@@ -105,7 +96,5 @@ class PeerKeys(Component):
                     if self.mismatches.get(holder) != text:
                         _log.warning("event=other_key %s", text)
                 before, self.mismatches = latest, mismatches
-                for holder in mismatches:
-                    await self._postpone(holder)
             except Exception:
                 _log.exception("event=other_key_failed")

@@ -36,9 +36,10 @@ def describe(
 
 def records(apex: Name, keys: Sequence[Key], now: int) -> dict[str, list[str]]:
     """Return the DS records (by digest type) and the DNSKEY to submit to the parent, as text."""
-    wanted = wanted_at_parent(keys, now) or tuple(
-        key for key in keys if key.is_entry_point and key.is_active(now)
-    )
+    active = [key for key in keys if key.is_entry_point and key.is_active(now)]
+    # A first key may be rolled before it is in CDS. Its successor is not ready either.
+    old = [key for key in active if key.timing.sync_delete is not None]
+    wanted = wanted_at_parent(keys, now) or old or active
     found = {
         name: [_ds_text(ds_rdata(apex, key, digest)) for key in wanted]
         for name, digest in DIGESTS.items()
@@ -54,13 +55,17 @@ def _dnskey_text(key: Key) -> str:
     return f"{key.flags} 3 {key.algorithm} {base64.b64encode(key.dnskey[4:]).decode()}"
 
 
+def times_of(key: Key) -> dict[str, int]:
+    """Return the times that a key has, by their names in `Timing`."""
+    return {name: time for name, time in asdict(key.timing).items() if time is not None}
+
+
 def _key(key: Key, now: int) -> dict[str, Any]:
-    times = {name: time for name, time in asdict(key.timing).items() if time is not None}
     return {
         "tag": key.tag,
         "algorithm": key.algorithm,
         "flags": key.flags,
         "published": key.is_published(now),
         "active": key.is_active(now),
-        "times": times,
+        "times": times_of(key),
     }

@@ -3,7 +3,8 @@
 The new key signs alongside the old one (double signature, RFC 7583, section 3.2). When answers
 signed only by the old key have expired from caches, CDS switches to the new key. When the parent
 has the new DS and the old DS has expired from caches, the old key is removed. The whole schedule is
-in the key files, so a server with a copy of them follows it too.
+in the key files, so a server with a copy of them follows it too. `evidence` decides whether a step
+that is due takes effect.
 """
 
 from collections.abc import Sequence
@@ -26,7 +27,6 @@ PUBLISH_SECONDS = 2
 NEW_SECONDS = 30 * 86400
 # The time allowed for a change to reach all name servers of a zone (Dprp in RFC 7583, section 2).
 PROPAGATION_SECONDS = 3600
-_POSTPONE_SECONDS = 600
 
 
 class UnsafeError(RrdnsError):
@@ -134,25 +134,7 @@ def begin_roll(keys: Sequence[Key], old_seconds: int, now: int) -> tuple[Timing,
     ready = now + old_seconds + PUBLISH_SECONDS
     new_timing = Timing(created=now, publish=now, activate=now, sync_publish=ready)
     old = [key for key in keys if key.is_active(now)]
-    return new_timing, [_with(key, sync_delete=ready) for key in old]
-
-
-def postponed(keys: Sequence[Key], old_seconds: int, now: int) -> list[Key]:
-    """Delay the CDS switch because a peer lacks the new key; return the keys that changed.
-
-    The parent must not learn of a key before all name servers and caches have it.
-    """
-    ready = now + old_seconds + PUBLISH_SECONDS
-    before = max((key.timing.sync_publish or 0 for key in keys), default=0)
-    # Skip small delays, so that not every comparison with the peers rewrites the key files.
-    if before <= now or ready - before < _POSTPONE_SECONDS:
-        return []
-    return [
-        _with(key, **{name: ready})
-        for key in keys
-        for name in ("sync_publish", "sync_delete")
-        if getattr(key.timing, name) == before
-    ]
+    return new_timing, [with_times(key, sync_delete=ready) for key in old]
 
 
 def begin_withdrawal(keys: Sequence[Key], now: int) -> list[Key]:
@@ -161,7 +143,7 @@ def begin_withdrawal(keys: Sequence[Key], now: int) -> list[Key]:
         raise UnsafeError(
             f"a key change is in progress ({current}): wait until it ends; see rrdns dnssec status"
         )
-    return [_with(key, sync_delete=now) for key in keys if key.is_active(now)]
+    return [with_times(key, sync_delete=now) for key in keys if key.is_active(now)]
 
 
 def note_ds_seen(keys: Sequence[Key], ttl_seconds: int, now: int) -> list[Key]:
@@ -185,9 +167,9 @@ def note_ds_seen(keys: Sequence[Key], ttl_seconds: int, now: int) -> list[Key]:
     changed, end = [], now + ttl_seconds + PUBLISH_SECONDS
     for key in keys:
         if key.timing.sync_delete is not None and key.is_active(now):
-            changed.append(_with(key, inactive=end, delete=end))
+            changed.append(with_times(key, inactive=end, delete=end))
         elif key.is_active(now) and key.timing.ds_publish is None:
-            changed.append(_with(key, ds_publish=now))
+            changed.append(with_times(key, ds_publish=now))
     return changed
 
 
@@ -203,14 +185,30 @@ def note_ds_gone(keys: Sequence[Key], ttl_seconds: int, now: int) -> list[Key]:
             f"the zone is not being withdrawn ({current}): begin with `rrdns dnssec withdraw`"
         )
     end = now + ttl_seconds + PUBLISH_SECONDS
-    return [_with(key, inactive=end, delete=end) for key in keys if key.is_active(now)]
+    return [with_times(key, inactive=end, delete=end) for key in keys if key.is_active(now)]
+
+
+def needs_old_key(apex: Name, keys: Sequence[Key], parent: Parent, now: int) -> bool:
+    """Return whether the parent has a DS that must be gone before a key change can end."""
+    if phase(keys, now) in (Phase.WITHDRAWING, Phase.LEAVING):
+        return bool(parent.rdatas)
+    return any(has_ds(apex, key, parent) for key in _leaving(keys, now))
+
+
+def _leaving(keys: Sequence[Key], now: int) -> list[Key]:
+    """Return the keys that still sign, although CDS no longer asks for their DS."""
+    return [
+        key
+        for key in keys
+        if key.is_active(now) and key.timing.sync_delete is not None
+        if key.timing.sync_delete <= now
+    ]
 
 
 def check_gone(apex: Name, keys: Sequence[Key], parent: Parent, now: int) -> None:
     """Raise UnsafeError if the parent still has a DS that the operator declared removed."""
-    wanted = wanted_at_parent(keys, now)
-    old = [key.tag for key in keys if key not in wanted and has_ds(apex, key, parent)]
-    if old or (parent.rdatas and phase(keys, now) is Phase.WITHDRAWING):
+    if needs_old_key(apex, keys, parent, now):
+        old = [key.tag for key in _leaving(keys, now) if has_ds(apex, key, parent)]
         which = f"the DS of the old key {old[0]}" if old else "a DS"
         raise UnsafeError(
             f"the parent still has {which}: rrdns continues automatically once that DS is removed"
@@ -271,7 +269,8 @@ def parent_step(state: ParentState, keys: Sequence[Key], now: int) -> str | None
     return f"if the parent has no DS yet, {hand_in}"
 
 
-def _with(key: Key, **times: int) -> Key:
+def with_times(key: Key, **times: int | None) -> Key:
+    """Return a key with these fields of its `Timing` replaced."""
     timing = key.timing
     if timing == Timing():
         # A key without any times is always active. That default ends once any time is set, so set

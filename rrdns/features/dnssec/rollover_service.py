@@ -1,37 +1,33 @@
 """The commands for signed zones: reports, key rollovers, and the return to an unsigned zone.
 
-The times of all steps are written into the key files, and `Signing` follows that schedule. If the
-parent's DS records can be looked up (`Parents`), steps that wait for them continue automatically.
+The times of all steps are written into the key files, and `Signing` follows that schedule as far as
+`RolloverSteps` has confirmed it.
 """
 
-import asyncio
 import logging
 import time
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import AsyncExitStack, suppress
 from dataclasses import replace
-from pathlib import Path
 from typing import Any
 
 from rrdns.features.dnssec.algorithms import ALGORITHMS
-from rrdns.features.dnssec.key_directory import KeyDirectory, KeyFileError
+from rrdns.features.dnssec.evidence import note_key_seen, note_unchecked_ds
+from rrdns.features.dnssec.key_directory import KeyDirectory
 from rrdns.features.dnssec.keys import Key
-from rrdns.features.dnssec.parent_watch import Parents
 from rrdns.features.dnssec.peer_keys import PeerKeys
-from rrdns.features.dnssec.report import describe, records
+from rrdns.features.dnssec.report import describe, records, times_of
 from rrdns.features.dnssec.rollover import (
-    Parent,
     ParentState,
     UnsafeError,
     begin_roll,
     begin_withdrawal,
     check_gone,
-    follow_parent,
     note_ds_gone,
     note_ds_seen,
     outdated_seconds,
-    postponed,
 )
+from rrdns.features.dnssec.rollover_steps import RolloverSteps, old_ds_text
 from rrdns.features.dnssec.service import Signing
 from rrdns.features.dnssec.shared_keys import profile_of
 from rrdns.features.dnssec.signed_zone_list import holder_of, holder_text
@@ -56,16 +52,21 @@ class Rollovers(Component):
     """Runs the `rrdns dnssec` commands; `looking` tracks the DS records in the parent zones."""
 
     def __init__(self, publisher: Publisher, signing: Signing) -> None:
-        self.looking = Parents(publisher, signing, self._follow)
-        self._others = PeerKeys(publisher, signing, self._postpone)
+        self._steps = RolloverSteps(publisher, signing)
+        self.looking = self._steps.parents
+        self._others = PeerKeys(publisher, signing)
         self._publisher = publisher
         self._signing = signing
-        self._changing = asyncio.Lock()
 
     async def start(self, stack: AsyncExitStack) -> None:
         """Start polling the parent zones and the peers."""
-        await self.looking.start(stack)
+        await self._steps.start(stack)
         await self._others.start(stack)
+
+    def note_keys(self) -> None:
+        """Poll the parents at once if copied key files have brought a rollover."""
+        if any(map(self.looking.is_changing, self._signing.current.changing)):
+            self.looking.wake.set()
 
     def view(self) -> SignedView:
         """Return the DNSSEC state for HTTP; customers' hosted zones count under their profile."""
@@ -94,7 +95,7 @@ class Rollovers(Component):
         entry = self._describe(holder)
         if apex is not None:
             now = int(time.time())
-            entry["records"] = records(apex, self._signing.current.keys[holder], now)
+            entry["records"] = records(apex, self._signing.keys_at(holder, now), now)
         remark = self._signing.current.remarks.get(holder)
         return entry | {"troubles": [] if remark is None else [remark]}
 
@@ -107,6 +108,7 @@ class Rollovers(Component):
         return [
             *(await self._others.query(holders)).values(),
             *self._others.unreachable_warning(holders),
+            *filter(None, map(self._steps.silent_servers_text, holders)),
         ]
 
     def _describe(self, holder: Holder) -> dict[str, Any]:
@@ -122,16 +124,19 @@ class Rollovers(Component):
                 else signer.expiration(holder)
             )
         parent = self.looking.parents.get(holder) if isinstance(holder, bytes) else None
-        entry = describe(holder, signings.keys[holder], expires, parent, now)
+        entry = describe(holder, self._signing.keys_at(holder, now), expires, parent, now)
+        for shown, key in zip(entry["keys"], signings.scheduled[holder], strict=True):
+            shown["times"] = times_of(key)
         if parent is None and holder in self.looking.unknown:
             entry["parent"]["why"] = self.looking.unknown[holder]
-        if holder in self._others.mismatches:
-            entry["next"] = {"text": self._others.mismatches[holder], "at": None}
+        trouble = self._others.mismatches.get(holder) or self._steps.obstacle(holder)
+        if text := trouble or self._steps.waiting_text(holder):
+            entry["next"] = {"text": text, "at": None}
         counted = self.looking.counted(holder) if isinstance(holder, str) else None
         if counted:
             entry["parent"]["state"] = str(next(state for state in _WORST_FIRST if counted[state]))
             entry["parent"]["domains"] = {str(state): counted[state] for state in _WORST_FIRST}
-        entry["trouble"] = self._others.mismatches.get(holder)
+        entry["trouble"] = trouble
         if entry["parent"]["state"] == ParentState.FOREIGN:
             whose = f"{counted[ParentState.FOREIGN]} domains of " if counted else ""
             text = "the parent has the DS of another key: see rrdns dnssec ds"
@@ -162,6 +167,25 @@ class Rollovers(Component):
             return await self._go_on(name, note_ds_seen)
         return await self._change(name, self._begin_roll)
 
+    async def confirm_key(self, name: str) -> dict[str, Any]:
+        """Stop waiting for the name servers that are silent; raises RrdnsError."""
+        holder = self._holder_to_change(name)
+        async with self._steps.lock:
+            config, signing, now = self._publisher.config, self._signing, int(time.time())
+            hosted = [
+                each for each in signing.current.changing if profile_of(config, each) == holder
+            ]
+            times = {}
+            for each in (holder, *hosted):
+                try:
+                    keys, confirmed = signing.keys_at(each, now), signing.confirmed(each, now)
+                    times[each] = note_key_seen(keys, confirmed, now)
+                except UnsafeError:
+                    if not hosted:
+                        raise
+            await self._steps.confirm(times)
+        return self._describe(holder)
+
     async def withdraw(self, name: str, *, ds_gone: bool = False) -> dict[str, Any]:
         """Start making a zone unsigned, or continue once its DS is removed; raises RrdnsError."""
         if ds_gone:
@@ -178,35 +202,62 @@ class Rollovers(Component):
         is_for_all: bool = False,
     ) -> dict[str, Any]:
         """Continue once the operator confirms the parent's DS, unless a lookup disagrees."""
-        holder, _ = self._find(name)
-        parent = await self.looking.recheck(holder) if isinstance(holder, bytes) else None
+        holder = self._holder_to_change(name)
+        await self._steps.peers.poll([holder])
+        parent, old = None, set[Name]()
+        if isinstance(holder, bytes):
+            parent = await self.looking.recheck(holder)
+        else:
+            old = await self.looking.recheck_domains(holder)
 
-        def checked(holder: Holder, keys: Sequence[Key], now: int) -> Sequence[Key]:
-            if isinstance(holder, bytes) and parent is not None:
-                check_gone(holder, keys, parent, now)
-            return step(keys, self.looking.old_ds_seconds(holder), now)
+        def checked(each: Holder, keys: Sequence[Key], now: int) -> Sequence[Key]:
+            if text := self._steps.key_wait_text(each):
+                raise UnsafeError(text)
+            if isinstance(each, bytes) and parent is not None:
+                check_gone(each, keys, parent, now)
+            if old:
+                raise UnsafeError(old_ds_text(old))
+            return step(keys, self.looking.old_ds_seconds(each), now)
 
-        return await self._change(name, checked, is_for_all=is_for_all)
+        async with self._steps.lock:
+            await self._take_step(holder, checked, is_for_all=is_for_all)
+            if isinstance(holder, bytes) and parent is None:
+                # The operator's word replaces the lookups, for as long as none of them disagrees.
+                now = int(time.time())
+                confirmed = note_unchecked_ds(self._signing.keys_at(holder, now), now)
+                await self._steps.confirm({holder: confirmed})
+        return self._describe_if_signed(holder)
 
-    async def _change(self, name: str, step: Step, *, is_for_all: bool = False) -> dict[str, Any]:
-        """Apply a rollover step to the keys of a zone, or of a profile and its hosted zones.
+    def _describe_if_signed(self, holder: Holder) -> dict[str, Any]:
+        return self._describe(holder) if holder in self._signing.current.keys else {}
 
-        Hosted zones whose keys differ from the profile's are included only with `is_for_all`.
-        """
+    def _holder_to_change(self, name: str) -> Holder:
         holder, _ = self._find(name)
         if isinstance(holder, str) and not name.startswith("profile:"):
             message = f"{name} shares its key with all domains of its profile"
             raise UnsafeError(f"{message}: name {holder_text(holder)}")
-        async with self._changing:
-            keys = self._signing.current.keys[holder]
-            now = int(time.time())
-            changed = step(holder, keys, now)
-            others = self._whole_zones(holder, step if is_for_all else None, changed, now)
-            await self._write([*changed, *others])
+        return holder
+
+    async def _change(self, name: str, step: Step, *, is_for_all: bool = False) -> dict[str, Any]:
+        holder = self._holder_to_change(name)
+        async with self._steps.lock:
+            await self._take_step(holder, step, is_for_all=is_for_all)
+        return self._describe_if_signed(holder)
+
+    async def _take_step(self, holder: Holder, step: Step, *, is_for_all: bool) -> None:
+        """Apply a rollover step to the keys of a zone, or of a profile and its hosted zones.
+
+        Hosted zones whose keys differ from the profile's are included only with `is_for_all`.
+        """
+        now = int(time.time())
+        keys = self._signing.keys_at(holder, now)
+        changed = step(holder, keys, now)
+        others = self._whole_zones(holder, step if is_for_all else None, changed, now)
+        await self._steps.write([*changed, *others])
+        await self._signing.renew()
+        self.looking.wake.set()
         for tag in {key.tag for key in changed} - {key.tag for key in keys}:
             _log.info("event=key_roll zone=%s new_key=%d", holder_text(holder), tag)
-        self.looking.wake.set()
-        return self._describe(holder) if holder in self._signing.current.keys else {}
 
     def _whole_zones(
         self, holder: Holder, step: Step | None, changed: Sequence[Key], now: int
@@ -226,37 +277,9 @@ class Rollovers(Component):
                 with suppress(UnsafeError):
                     yield from step(apex, keys, now)
 
-    async def _write(self, changed: Sequence[Key]) -> None:
-        directory = KeyDirectory(Path(self._publisher.config.dnssec.keys or ""))
-        for key in changed:
-            await asyncio.to_thread(directory.write, key)
-        await self._signing.renew()
-
-    async def _postpone(self, holder: Holder) -> None:
-        """Delay announcing a new key to the parent zone while a peer lacks that key."""
-        async with self._changing:
-            keys, now = self._signing.current.keys.get(holder, ()), int(time.time())
-            changed = postponed(keys, self._outdated_seconds(holder), now)
-            if changed:
-                # With read-only key files, reporting which peer lacks the key is all that can be
-                # done.
-                with suppress(KeyFileError):
-                    await self._write([*changed, *self._whole_zones(holder, None, changed, now)])
-
-    def _outdated_seconds(self, holder: Holder) -> int:
-        return outdated_seconds(contents_of(self._publisher.config, holder))
-
     def _begin_roll(self, holder: Holder, keys: Sequence[Key], now: int) -> Sequence[Key]:
-        timing, changed = begin_roll(keys, self._outdated_seconds(holder), now)
+        old_seconds = outdated_seconds(contents_of(self._publisher.config, holder))
+        timing, changed = begin_roll(keys, old_seconds, now)
         algorithm = ALGORITHMS[self._publisher.config.dnssec.algorithm]
         tags = {key.tag for key in keys}
         return [KeyDirectory.make(owner_of(holder), algorithm, timing, tags), *changed]
-
-    async def _follow(self, apex: Name, parent: Parent, ttl_seconds: int) -> None:
-        """Run the steps that were waiting for a DS change in the parent zone."""
-        async with self._changing:
-            keys = self._signing.current.keys.get(apex, ())
-            changed = follow_parent(apex, keys, parent, ttl_seconds, int(time.time()))
-            if changed:
-                _log.info("event=parent_followed zone=%s", holder_text(apex))
-                await self._write(changed)

@@ -54,6 +54,8 @@ def add_routes(routes: Routes, site: Site) -> None:
             confirmed = isinstance(body, dict) and body.get("confirmed") is True
             if (dnssec := features.get(COMPONENT)) is None:
                 return error_reply(409, _not_signed(name))
+            if action == "key-seen":
+                return json_reply(await dnssec.rollovers.confirm_key(name))
             if action == "roll":
                 return json_reply(await dnssec.rollovers.roll(name, ds_seen=confirmed))
             return json_reply(await dnssec.rollovers.withdraw(name, ds_gone=confirmed))
@@ -66,4 +68,5 @@ def add_routes(routes: Routes, site: Site) -> None:
     routes["GET", "/api/v1/dnssec/{name}"] = one_zone
     if site.is_control:
         routes["POST", "/api/v1/dnssec/{name}/roll"] = change
+        routes["POST", "/api/v1/dnssec/{name}/key-seen"] = change
         routes["POST", "/api/v1/dnssec/{name}/withdraw"] = change

@@ -15,17 +15,21 @@ from functools import cache, partial
 from itertools import chain
 from pathlib import Path
 
+from rrdns.features.dnssec.evidence import has_step_after, held
 from rrdns.features.dnssec.first_keys import (
     FirstKeyError,
     ForeignKeyError,
+    SilentPeerError,
     UndecidedError,
     first_keys,
 )
 from rrdns.features.dnssec.key_directory import KeyDirectory, KeyFileError
 from rrdns.features.dnssec.keys import Key, changes
 from rrdns.features.dnssec.model import Signed
+from rrdns.features.dnssec.peer_key_lookup import peer_key_query
+from rrdns.features.dnssec.rollover import Phase, phase
 from rrdns.features.dnssec.shared_keys import following, profile_of, with_earlier_keys
-from rrdns.features.dnssec.signed_zone_list import holder_text
+from rrdns.features.dnssec.signed_zone_list import Memory, holder_text
 from rrdns.features.dnssec.signer import Signer, Windows
 from rrdns.features.dnssec.store import SignedFile
 from rrdns.features.dnssec.zones import Holder, ServedZones, sign_all
@@ -54,7 +58,11 @@ _CLOCK_SECONDS = 5
 class Signings:
     """The signing state of one configuration at one time; see `model.snapshot.Snapshot`.
 
-    - `keys`: the keys of each signed zone (by apex) and profile (by name).
+    - `keys`: the keys of each signed zone (by apex) and profile (by name), as they are in effect.
+    - `scheduled`: the same keys with the times in their files.
+    - `held`: the zones and profiles with a step that is due but not confirmed; see `evidence`.
+    - `changing`: those in a rollover or withdrawal, or with a first key that is not in CDS yet.
+    - `signed_elsewhere`: those that wait for the key that another server signs them with.
     - `remarks`: warnings about those keys.
     - `refusals`: the reason for each zone or profile that should be signed but is not.
     - `withheld`: the refused zones and profiles that get SERVFAIL.
@@ -72,6 +80,10 @@ class Signings:
     made_at: float = 0.0
     until: float = math.inf
     unreadable_keys: tuple[StateFileProblem, ...] = ()
+    scheduled: Mapping[Holder, tuple[Key, ...]] = field(default_factory=dict)
+    held: frozenset[Holder] = frozenset()
+    changing: frozenset[Holder] = frozenset()
+    signed_elsewhere: frozenset[Holder] = frozenset()
 
     @property
     def troubles(self) -> tuple[str, ...]:
@@ -119,10 +131,10 @@ class Signing(Component):
         self._config: Config | None = None
         self._prepared: tuple[Config, Signings] | None = None
         # Signed zones are listed separately from their keys: a lost key must not unsign a zone.
-        self._signed_once: frozenset[Holder] = frozenset()
+        self._memory = Memory()
         self._publisher = publisher
         self._state_directory = state_directory
-        self._saver: Saver[frozenset[Holder]] | None = None
+        self._saver: Saver[Memory] | None = None
         self._are_keys_lost = False
         self._adopted = asyncio.Event()
         self._patience = TimeoutRunner()
@@ -135,8 +147,8 @@ class Signing(Component):
         """
         file = self._state_directory.file(SignedFile)
         if file is not None:
-            self._signed_once = await asyncio.to_thread(file.load)
-            self._saver = Saver(file.path, lambda: self._signed_once, partial(self._save, file))
+            self._memory = await asyncio.to_thread(file.load)
+            self._saver = Saver(file.path, lambda: self._memory, partial(self._save, file))
             self._saver.start(stack)
             guard(file.path).reread = partial(self._reread, file, self._saver)
         config = self._publisher.config
@@ -149,15 +161,19 @@ class Signing(Component):
         renewing = asyncio.create_task(self._keep_renewing(), name="signing")
         stack.callback(renewing.cancel)
 
-    async def _reread(self, file: SignedFile, saver: Saver[frozenset[Holder]]) -> None:
+    async def _reread(self, file: SignedFile, saver: Saver[Memory]) -> None:
         """Use the list of signed zones again after it was changed or removed."""
         in_file = await run_in_thread(file.load)
-        self._signed_once |= in_file
+        self._memory = Memory(
+            in_file.signed | self._memory.signed,
+            in_file.signed_elsewhere | self._memory.signed_elsewhere,
+            {**in_file.confirmed, **self._memory.confirmed},
+        )
         saver.note_change()
         if self._publisher.config.signed:
             await self.renew()
 
-    def _save(self, file: SignedFile, signed: frozenset[Holder]) -> None:
+    def _save(self, file: SignedFile, memory: Memory) -> None:
         """Save the list of signed zones, and the keys in use if the state directory was emptied."""
         keys_path, state = self._publisher.config.dnssec.keys, file.path.parent
         if keys_path is not None and Path(keys_path).is_relative_to(state) and state.is_dir():
@@ -166,10 +182,10 @@ class Signing(Component):
                 # Restore the keys as read from their files: the keys in use may have adjusted
                 # times.
                 as_read = {key.file_stem: key for _, key in self._read.copy().values()}
-                for key in chain.from_iterable(self.current.keys.values()):
+                for key in chain.from_iterable(self.current.scheduled.values()):
                     KeyDirectory(Path(keys_path)).write(as_read.get(key.file_stem, key))
                 self._are_keys_lost = False
-        file.save(signed)
+        file.save(memory)
 
     def adopt(self, config: Config) -> None:
         """Use the signatures that were prepared for this configuration."""
@@ -249,6 +265,8 @@ class Signing(Component):
         for holder in sorted(config.signed, key=_profiles_first):
             try:
                 holder_keys = self._find(config, directory, holder, now)
+                if holder_keys == () and holder in self._memory.confirmed:
+                    holder_keys = self._unconfirmed_withdrawal(config, directory, holder, now)
                 if holder_keys is None or (before is not None and holder not in before.signed):
                     holder_keys = with_earlier_keys(
                         config, former(), directory, holder, holder_keys, keys
@@ -258,7 +276,7 @@ class Signing(Component):
                 if holder in self.current.keys and tolerant:
                     # The key files are unusable now, so keep signing with the keys read earlier.
                     directory.remarks[holder] = str(error)
-                    holder_keys = self.current.keys[holder]
+                    holder_keys = self.current.scheduled[holder]
                 else:
                     troubles[holder] = error
                     continue
@@ -280,13 +298,22 @@ class Signing(Component):
             without = [holder for holder in without if profile_of(config, holder) in keys]
         if without:
             new_keys, refusals = first_keys(
-                config, directory, without, now, is_start=before is None, existing=keys
+                config,
+                directory,
+                without,
+                now,
+                is_start=before is None,
+                existing=keys,
+                signed_elsewhere=self._memory.signed_elsewhere,
             )
             keys |= new_keys
             troubles |= refusals
-        refused = [each for each in troubles.values() if not isinstance(each, ForeignKeyError)]
+        waits = (ForeignKeyError, SilentPeerError)
+        refused = [each for each in troubles.values() if not isinstance(each, waits)]
         if refused and not tolerant:
             raise KeyFileError("\n".join(dict.fromkeys(map(str, refused))))
+        scheduled = keys
+        keys = {holder: self._held(config, holder, own, now) for holder, own in keys.items()}
         windows = Windows(settings.validity_seconds, settings.refresh_seconds)
         world = ServedZones(config.zones, config.profiles, config.domains, index.ancestors.below)
         signed = sign_all(world, keys, windows, now, cds=settings.cds, before=self.current.signed)
@@ -302,8 +329,61 @@ class Signing(Component):
             for name, message in directory.unreadable.items()
         )
         return Signings(
-            signed, withheld, keys, problems, remarks, ended_ones, now, until, unreadable
+            signed,
+            withheld,
+            keys,
+            problems,
+            remarks,
+            ended_ones,
+            now,
+            until,
+            unreadable,
+            scheduled,
+            held=frozenset(holder for holder, own in keys.items() if own != scheduled[holder]),
+            changing=frozenset(
+                holder
+                for holder, own in keys.items()
+                if has_step_after(own, now) or phase(own, now) is not Phase.SIGNED
+            ),
+            signed_elsewhere=frozenset(
+                holder for holder, error in troubles.items() if isinstance(error, ForeignKeyError)
+            ),
         )
+
+    def _held(
+        self, config: Config, holder: Holder, keys: tuple[Key, ...], now: int
+    ) -> tuple[Key, ...]:
+        confirmed = self.confirmed(holder, now)
+        if confirmed >= now:
+            return keys
+        has_peers = bool(peer_key_query(config, holder).others)
+        has_resolver = config.dnssec.parent_resolver is not None
+        return held(keys, confirmed, now, has_peers=has_peers, has_resolver=has_resolver)
+
+    def _unconfirmed_withdrawal(
+        self, config: Config, directory: KeyDirectory, holder: Holder, now: int
+    ) -> tuple[Key, ...]:
+        """Return the keys of a zone whose withdrawal is due but is held; otherwise ()."""
+        keys = self._find(config, directory, holder, self.confirmed(holder, now)) or ()
+        is_held = any(key.is_active(now) for key in self._held(config, holder, keys, now))
+        return keys if is_held else ()
+
+    def keys_at(self, holder: Holder, now: int) -> tuple[Key, ...]:
+        """Return the keys in effect at `now`, even if a step fell due since the last renewal."""
+        keys = self.current.scheduled.get(holder)
+        return () if keys is None else self._held(self._publisher.config, holder, keys, now)
+
+    def confirmed(self, holder: Holder, now: int) -> int:
+        """Return the time up to which the steps of a zone or profile need no further evidence.
+
+        Steps that were already past when this server first read them count as confirmed: the server
+        that the key files came from has taken them.
+        """
+        return self._memory.confirmed.get(holder, now)
+
+    def confirm(self, times: Mapping[Holder, int]) -> None:
+        """Set the results of `confirmed`; they take effect with the next renewal."""
+        self._note(replace(self._memory, confirmed={**self._memory.confirmed, **times}))
 
     def _find(
         self, config: Config, directory: KeyDirectory, holder: Holder, now: int
@@ -311,7 +391,7 @@ class Signing(Component):
         """Wrap `KeyDirectory.find`, which may hang if the key files are on a shared file system."""
         # At startup, a hosted zone's lost key is copied from its profile again.
         has_copy = profile_of(config, holder) is not None and holder not in self.current.keys
-        was_signed = holder in self._signed_once and not has_copy
+        was_signed = holder in self._memory.signed and not has_copy
         if not self._patience.hangs:
             with suppress(TimeoutError):
                 return self._patience.run(
@@ -334,7 +414,7 @@ class Signing(Component):
         return frozenset(
             holder
             for holder, error in troubles.items()
-            if not isinstance(error, FirstKeyError)
+            if not isinstance(error, FirstKeyError | SilentPeerError)
             and not (isinstance(error, ForeignKeyError) and self._is_unsigned(holder))
         )
 
@@ -347,10 +427,21 @@ class Signing(Component):
         return holder in self._config.zones or holder in self._config.domains
 
     def _remember(self) -> None:
-        """Save the list of signed zones for a restart."""
-        signed = frozenset(self.current.keys) | self.current.withheld & self._signed_once
-        if signed != self._signed_once:
-            self._signed_once = signed
+        """Save the signed zones, and what they wait for, for a restart."""
+        current, before, now = self.current, self._memory, int(self.current.made_at)
+        confirmed = {
+            holder: time for holder, time in before.confirmed.items() if holder in current.refusals
+        }
+        for holder in current.changing:
+            if has_step_after(current.keys[holder], now):
+                confirmed[holder] = self.confirmed(holder, now)
+        elsewhere = current.signed_elsewhere | before.signed_elsewhere & current.refusals.keys()
+        signed = frozenset(current.keys) | current.withheld & before.signed
+        self._note(Memory(signed, frozenset(elsewhere), confirmed))
+
+    def _note(self, memory: Memory) -> None:
+        if memory != self._memory:
+            self._memory = memory
             if self._saver is not None:
                 self._saver.note_change()
 

@@ -5,13 +5,29 @@ unsigned by mistake.
 """
 
 import json
-from collections.abc import Iterable
+from collections.abc import Mapping
+from dataclasses import dataclass, field
 
 from rrdns.model.names import Name, from_text, to_text
 
 FILE_NAME = "dnssec.json"
 _FORMAT = 1
 _PROFILE = "profile:"
+
+
+@dataclass(frozen=True, slots=True)
+class Memory:
+    """The contents of dnssec.json; releases up to 0.5.1 know only `signed`.
+
+    - `signed`: the zones and profiles that this server signs.
+    - `signed_elsewhere`: those that wait for the key that another server signs them with.
+    - `confirmed`: for those whose keys are changing, the time up to which the steps are confirmed
+      (see `evidence`).
+    """
+
+    signed: frozenset[Name | str] = frozenset()
+    signed_elsewhere: frozenset[Name | str] = frozenset()
+    confirmed: Mapping[Name | str, int] = field(default_factory=dict)
 
 
 def holder_text(holder: Name | str) -> str:
@@ -28,18 +44,38 @@ def holder_of(text: str) -> Name | str:
     return from_text(text)
 
 
-def write_memory(signed: Iterable[Name | str]) -> str:
-    """Return the JSON text of dnssec.json for these signed zones and profiles."""
-    names = sorted(map(holder_text, signed))
-    return json.dumps({"format": _FORMAT, "signed": names}, indent=1)
+def write_memory(memory: Memory) -> str:
+    """Return the JSON text of dnssec.json."""
+    found = {
+        "format": _FORMAT,
+        "signed": sorted(map(holder_text, memory.signed)),
+        "signed_elsewhere": sorted(map(holder_text, memory.signed_elsewhere)),
+        "confirmed": {holder_text(holder): time for holder, time in memory.confirmed.items()},
+    }
+    return json.dumps(found, indent=1)
 
 
 def read_memory(text: bytes | str) -> frozenset[Name | str]:
     """Return the zones and profiles that are signed; raises ValueError for a damaged file."""
+    return read_whole_memory(text).signed
+
+
+def read_whole_memory(text: bytes | str) -> Memory:
+    """Return the contents of dnssec.json; raises ValueError for a damaged file."""
     found = json.loads(text)
     if not isinstance(found, dict) or found.get("format") != _FORMAT:
         raise ValueError(f"the file is not in format {_FORMAT}")
-    names = found.get("signed")
+    times = found.get("confirmed", {})
+    if not isinstance(times, dict) or not all(isinstance(time, int) for time in times.values()):
+        raise ValueError("the times of the confirmed steps are not valid")
+    return Memory(
+        _holders(found.get("signed")),
+        _holders(found.get("signed_elsewhere", [])),
+        {holder_of(name): time for name, time in times.items()},
+    )
+
+
+def _holders(names: object) -> frozenset[Name | str]:
     if not isinstance(names, list) or not all(isinstance(name, str) for name in names):
         raise ValueError("the file has no list of signed zones")
     return frozenset(map(holder_of, names))

@@ -13,20 +13,20 @@ class SignedFile:
     def __init__(self, directory: Path) -> None:
         self.path = directory / memory.FILE_NAME
 
-    def load(self) -> frozenset[bytes | str]:
-        """Return the signed zones and profiles.
+    def load(self) -> memory.Memory:
+        """Return the contents of the file.
 
         If the file is unreadable, the result is empty, and `save` raises until a later load
         succeeds.
         """
-        signed = guard(self.path).load(
-            lambda: memory.read_memory(self.path.read_bytes()),
+        found = guard(self.path).load(
+            lambda: memory.read_whole_memory(self.path.read_bytes()),
             at_stake="the list of signed zones (meanwhile, zones without a key stay unsigned)",
             log_event="event=signed_zones_unreadable",
         )
-        return signed or frozenset()
+        return found or memory.Memory()
 
-    def save(self, signed: frozenset[bytes | str]) -> None:
+    def save(self, contents: memory.Memory) -> None:
         """Replace the file. Raises OSError."""
         with guard(self.path).writing():
-            replace_file(self.path, memory.write_memory(signed))
+            replace_file(self.path, memory.write_memory(contents))

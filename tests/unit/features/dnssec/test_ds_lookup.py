@@ -14,7 +14,10 @@ DS = "example.com. 7 DS 1 13 2 " + "ab" * 32
 SIGNATURE = "example.com. 7 RRSIG DS 13 2 3600 20300101000000 20200101000000 1 com. AAAA"
 
 
-@pytest.mark.parametrize(("records", "ttl"), [((DS, SIGNATURE), 3600), ((DS,), 7)])
+@pytest.mark.parametrize(
+    ("records", "ttl"),
+    [((DS, SIGNATURE), 3600), ((DS,), 86400), ((DS.replace(" 7 ", " 99999 "),), 99999)],
+)
 async def test_the_ttl_is_the_one_that_the_parent_gives(records: tuple[str], ttl: int) -> None:
     with fake_resolver(*records) as resolver:
         result = await query_parent_ds(DnsClient(resolver.endpoint, 10_000), ZONE, 5)

@@ -12,6 +12,7 @@ from rrdns.features.dnssec import first_keys as firstkeys
 from rrdns.features.dnssec import peer_key_lookup as otherkeys
 from rrdns.features.dnssec.first_keys import (
     ForeignKeyError,
+    SilentPeerError,
     UndecidedError,
     first_keys,
     key_mismatch_message,
@@ -100,6 +101,35 @@ def test_a_server_that_is_silent_holds_up_nothing_for_long(
     assert "127.0.0.1 did not answer, so its keys are unknown" in caplog.text
 
 
+@pytest.mark.parametrize("is_first", [True, False])
+def test_only_the_first_peer_generates_a_key_while_the_other_is_silent(
+    tmp_path: Path, other: FakeResolver, is_first: bool
+) -> None:
+    other.failing.add("example.com.")
+    configured(tmp_path, "ns1.example.net.: []")
+    servers = ["127.0.0.9:5399", str(other.endpoint)][:: 1 if is_first else -1]
+    with config_path(tmp_path).open("a") as file:
+        file.write(f"other_servers: {servers}\n")
+    config, directory = load(config_path(tmp_path)).config, KeyDirectory(tmp_path / "keys")
+    keys, refusals = first_keys(config, directory, [ZONE], 5, is_start=False)
+    assert bool(keys) is is_first
+    if not is_first:
+        assert isinstance(refusals[ZONE], SilentPeerError)
+        assert "run `rrdns dnssec generate example.com`" in str(refusals[ZONE])
+
+
+def test_a_failed_lookup_does_not_mean_that_a_foreign_ds_is_gone(tmp_path: Path) -> None:
+    with fake_resolver() as parent:
+        config = configured(tmp_path, "ns1: 127.0.0.9", f"parent_resolver: '{parent.endpoint}'")
+        directory = KeyDirectory(tmp_path / "keys")
+        for is_failing in (True, False):
+            parent.failing = {"example.com."} if is_failing else set()
+            keys, _ = first_keys(
+                config, directory, [ZONE], 5, is_start=False, signed_elsewhere={ZONE}
+            )
+            assert bool(keys) is not is_failing
+
+
 def test_a_key_is_generated_with_a_warning_if_peers_have_no_address(
     tmp_path: Path, caplog: pytest.LogCaptureFixture
 ) -> None:
@@ -153,3 +183,5 @@ def test_a_server_with_another_key_than_ours_is_reported(tmp_path: Path) -> None
         key_mismatch_message(config, ZONE, {config.server.listen[0]: frozenset()}, [KEY]) or ""
     )
     assert "127.0.0.9 serves example.com without signatures: sign the zone" in unsigned
+    withdrawn = key_mismatch_message(config, ZONE, dict.fromkeys(seen, frozenset()), [leaving])
+    assert "127.0.0.9 no longer signs example.com: copy that server's" in (withdrawn or "")

@@ -17,12 +17,27 @@ from rrdns.features.dnssec.rollover import PROPAGATION_SECONDS, UNKNOWN_TTL_SECO
 from rrdns.model.names import Name, from_text
 
 DS = "1 13 2 " + "ab" * 32
+SIGNATURE = "example.com. 7 RRSIG DS 13 2 77 20300101000000 20200101000000 1 com. AAAA"
 PROFILE = """\
 profiles:
   default: {dnssec: true, nameservers: [ns1.example.com.], mx: ["10 mx1.example.com."]}
 domains: [{profile: default, zone_files: "*.zone"}]
 """
 OWNERS = "@ 60 SOA ns.a.test. a.a.test. 1 1 1 1 1\n@ 60 NS ns.a.test.\n"
+
+
+class Recorder:
+    """A follower that records the lookups of zones."""
+
+    def __init__(self) -> None:
+        self.seen: list[tuple[Name, int, int]] = []
+
+    async def follow_lookup(self, apex: Name, parent: Parent, ttl_seconds: int) -> None:
+        self.seen.append((apex, len(parent.rdatas), ttl_seconds))
+
+    async def follow_failed_lookup(self, apex: Name, silent_seconds: float) -> None: ...
+
+    async def follow_domains(self, profile: str, *, has_old_ds: bool) -> None: ...
 
 
 @pytest.fixture
@@ -35,12 +50,9 @@ async def test_it_reports_the_parents_ds_and_its_ttl(
     world: SigningStage, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(module, "_POLL_SECONDS", 0.01)
-    seen: list[tuple[Name, int, int]] = []
-
-    async def follow(apex: Name, parent: Parent, ttl_seconds: int) -> None:
-        seen.append((apex, len(parent.rdatas), ttl_seconds))
-
-    with fake_resolver(f"example.com. 77 DS {DS}") as resolver:
+    follow = Recorder()
+    seen = follow.seen
+    with fake_resolver(f"example.com. 7 DS {DS}", SIGNATURE) as resolver:
         world.write(f"parent_resolver: '{resolver.endpoint}'")
         # Create the key here, because rrdns generates no first key while the parent has a DS.
         KeyDirectory(world.directory / "keys").generate(ZONE, 13, USED)
@@ -60,8 +72,7 @@ async def test_it_reports_the_parents_ds_and_its_ttl(
 
 
 async def test_hosted_zones_count_for_their_profile(world: SigningStage) -> None:
-    async def follow(*_: object) -> None: ...
-
+    follow = Recorder()
     with fake_resolver(f"a.test. 77 DS {DS}") as resolver:
         world.write(f"parent_resolver: '{resolver.endpoint}'")
         (world.directory / "a.test.zone").write_text(OWNERS)

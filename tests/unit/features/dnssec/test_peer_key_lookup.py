@@ -82,6 +82,33 @@ zones: {{mx1.example.com: {{nameservers: {{{nameservers}}}}}}}
     assert queries.unknown == tuple(map(from_text, unknown))
 
 
+@pytest.mark.parametrize(
+    ("listen", "servers", "place"),
+    [
+        ("127.0.0.8:53", "127.0.0.8, 127.0.0.9", 0),
+        ("127.0.0.9:53", "127.0.0.8, 127.0.0.9", 1),
+        ("127.0.0.9:53", "127.0.0.9, 127.0.0.8", 1),
+        ("127.0.0.8:53", "127.0.0.9", 0),
+        ("127.0.0.10:53", "127.0.0.8, 127.0.0.9, '::1'", 2),
+        ("127.0.0.8:5301", "'127.0.0.8:5302', '127.0.0.8:5301'", 1),
+        ("0.0.0.0:5301", "'127.0.0.9:5302'", 0),
+    ],
+)
+def test_peers_take_turns_without_addresses_in_the_zone(
+    tmp_path: Path, listen: str, servers: str, place: int
+) -> None:
+    path = tmp_path / "rrdns.yaml"
+    path.write_text(f"""\
+server: {{listen: ["{listen}"], state_directory: null}}
+nodes: {{server1: {{primary: 192.0.2.11}}}}
+zones: {{example.com: {{nameservers: {{ns1.example.net.: [], ns2.example.net.: []}}}}}}
+other_servers: [{servers}]
+""")
+    query = peer_key_query(load(path).config, ZONE)
+    assert query.place == place
+    assert listen not in map(str, query.others)
+
+
 def test_secondaries_still_have_the_keys_that_a_server_lost(tmp_path: Path) -> None:
     path = tmp_path / "rrdns.yaml"
     places = "[{address: 127.0.0.6, port: 5353}, {address: 192.0.2.1}, {network: 127.0.0.0/24}]"

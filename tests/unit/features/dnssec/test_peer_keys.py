@@ -1,9 +1,7 @@
 """Tests that a peer with different keys is reported in the log and in the zone's next step."""
 
-import time
 from contextlib import AsyncExitStack
 from pathlib import Path
-from types import SimpleNamespace
 
 import pytest
 from support.servers.fake_resolver import fake_resolver
@@ -12,7 +10,6 @@ from support.waiting import until
 from support.worlds.signing import make_key
 
 from rrdns.features.dnssec import peer_keys as otherkeys
-from rrdns.features.dnssec import rollover_service as rollover
 from rrdns.features.dnssec.rollover_service import Rollovers
 
 
@@ -47,31 +44,6 @@ async def test_a_server_that_comes_back_with_another_key_is_reported(
             assert rollovers.describe()[0]["trouble"].startswith(said)
             other.clear()
             await until(lambda: said not in rollovers.describe()[0]["next"]["text"])
-
-
-async def test_cds_is_delayed_while_a_peer_lacks_the_key(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setattr(otherkeys, "_POLL_SECONDS", 0.01)
-    later = SimpleNamespace(time=lambda: time.time() + 3600)
-    async with AsyncExitStack() as stack:
-        stage = SigningStage(tmp_path, stack)
-        rollovers = Rollovers(await stage.start(), stage.signing)
-        await rollovers.start(stack)
-        record = stage.files()[0].read_text().splitlines()[-1].replace("IN", "60", 1)
-        with fake_resolver(record) as other:
-            with stage.path.open("a") as file:
-                file.write(f"other_servers: ['{other.endpoint}']\n")
-            await stage.reload()
-            at = (await rollovers.roll("example.com"))["next"]["at"]
-            monkeypatch.setattr(rollover, "time", later)
-            await until(lambda: "lacks the key" in (rollovers.describe()[0]["trouble"] or ""))
-
-            def offered() -> int:
-                keys = stage.signing.current.keys[ZONE]
-                return max(key.timing.sync_publish or 0 for key in keys)
-
-            await until(lambda: offered() >= at + 3600)
 
 
 async def test_peers_without_an_address_are_reported(tmp_path: Path) -> None:

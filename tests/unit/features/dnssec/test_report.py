@@ -52,3 +52,9 @@ def test_the_ds_is_available_before_cds_is_published() -> None:
     assert records(ZONE, [early, KEY], 10) == records(ZONE, [KEY], 10)
     signs_only = make_key(ZONE, Timing(1, 1, 1), flags=256)
     assert records(ZONE, [signs_only], 10)["dnskey"] == []
+
+
+def test_a_first_key_that_is_rolled_early_keeps_its_ds() -> None:
+    old = make_key(ZONE, Timing(1, 1, 1, sync_publish=50, sync_delete=60))
+    new = make_key(ZONE, Timing(9, 9, 9, sync_publish=60))
+    assert records(ZONE, [old, new], 10) == records(ZONE, [old], 10)

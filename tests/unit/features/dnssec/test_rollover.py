@@ -26,7 +26,6 @@ from rrdns.features.dnssec.rollover import (
     outdated_seconds,
     parent_step,
     phase,
-    postponed,
 )
 from rrdns.model.names import from_text
 
@@ -41,20 +40,6 @@ def merged(keys: Sequence[Key], changed: Sequence[Key]) -> list[Key]:
 
 def parent(*keys: Key, at: int = 0, ttl: int = 7) -> Parent:
     return Parent(frozenset(ds_rdata(ZONE, key) for key in keys), ttl, at)
-
-
-def test_cds_waits_until_all_name_servers_have_the_key() -> None:
-    old = make_key(ZONE, Timing(1, 1, 1, sync_publish=1))
-    times, changed = begin_roll([old], 7000, 1000)
-    keys = merged([old, make_key(ZONE, times)], changed)
-    assert postponed(keys, 7000, 1100) == []
-    keys = merged(keys, postponed(keys, 7000, 2000))
-    assert (phase(keys, 9001), phase(keys, 9002)) == (Phase.NEW_KEY, Phase.NEW_DS)
-    # Too late to postpone: CDS already announces the new key to the parent.
-    assert postponed(keys, 7000, 9002) == []
-    first = make_key(ZONE, Timing(1, 1, 1, sync_publish=5000))
-    (later,) = postponed([first], 7000, 4000)
-    assert later.timing.sync_publish == 11002
 
 
 @pytest.mark.parametrize("timing", [Timing(1, 1, 1, sync_publish=1), Timing()])

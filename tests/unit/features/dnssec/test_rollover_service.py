@@ -16,8 +16,9 @@ from support.worlds.signing import make_key
 from rrdns.dns.client.replies import Reply, read_reply
 from rrdns.features.dnssec import parent_watch as parents
 from rrdns.features.dnssec import rollover_service as module
+from rrdns.features.dnssec import rollover_steps
 from rrdns.features.dnssec import service as signing
-from rrdns.features.dnssec.key_directory import KeyDirectory, KeyFileError
+from rrdns.features.dnssec.key_directory import KeyDirectory
 from rrdns.features.dnssec.rollover import UnsafeError
 from rrdns.features.dnssec.rollover_service import Rollovers
 from rrdns.features.dnssec.store import SignedFile
@@ -44,6 +45,8 @@ class Parent:
         )
         if Parent.ds:
             reply.answer = [dns.rrset.from_text(to_text(name), 5, "IN", "DS", *Parent.ds)]
+            signature = "DS 13 2 5 20300101000000 20200101000000 1 com. AAAA"
+            reply.answer.append(dns.rrset.from_text(to_text(name), 5, "IN", "RRSIG", signature))
         return read_reply(reply.to_wire())
 
 
@@ -51,12 +54,16 @@ class Parent:
 async def world(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> AsyncIterator[SigningStage]:
     async with AsyncExitStack() as stack:
         staged = SigningStage(tmp_path, stack)
-        for patched in (parents, module, signing):
-            monkeypatch.setattr(patched, "time", SimpleNamespace(time=lambda: staged.now))
+        for patched in (parents, module, signing, rollover_steps):
+            monkeypatch.setattr(
+                patched,
+                "time",
+                SimpleNamespace(time=lambda: staged.now, monotonic=lambda: staged.now),
+            )
         monkeypatch.setattr(signing, "_RETRY_SECONDS", 0.01)
         monkeypatch.setattr(signing, "_CLOCK_SECONDS", 0.1)
         monkeypatch.setattr(parents, "_FAST_POLL_SECONDS", 0.01)
-        monkeypatch.setattr(parents, "_COUNT_SECONDS", 0.01)
+        monkeypatch.setattr(parents, "_COUNT_SECONDS", 0)
         monkeypatch.setattr(parents, "DnsClient", Parent)
         Parent.ds = None
         yield staged
@@ -97,7 +104,7 @@ async def test_a_rollover_follows_the_parents_ds(world: SigningStage) -> None:
 
 async def test_a_zone_whose_key_is_gone_is_reported_with_the_reason(world: SigningStage) -> None:
     await world.start()
-    await until(lambda: SignedFile(world.directory).load() == {ZONE})
+    await until(lambda: SignedFile(world.directory).load().signed == {ZONE})
     for path in world.files():
         path.unlink()
     rolling = Rollovers(await world.start(), world.signing)
@@ -234,22 +241,3 @@ async def test_the_hosted_zones_of_a_profile_change_their_keys_with_it(world: Si
     assert {state for state, _ in states().values()} == {"withdrawing"}
     await rolling.withdraw("profile:default", ds_gone=True)
     assert {state for state, _ in states().values()} == {"leaving"}
-
-
-async def test_a_server_that_may_only_read_its_keys_goes_on(
-    world: SigningStage, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    rolling = Rollovers(await world.start(), world.signing)
-    await rolling.roll("example.com")
-    before = world.signing.current.keys[ZONE]
-    world.now += 3000
-
-    def refuse(*_: object) -> None:
-        raise KeyFileError("Read-only file system")
-
-    with monkeypatch.context() as patch:
-        patch.setattr(KeyDirectory, "write", refuse)
-        await rolling._postpone(ZONE)
-        assert world.signing.current.keys[ZONE] == before
-    await rolling._postpone(ZONE)
-    assert world.signing.current.keys[ZONE] != before

@@ -34,7 +34,7 @@ async def test_a_first_start_makes_a_key_and_signs(world: SigningStage) -> None:
     snapshot = publisher.table.snapshot
     assert (set(snapshot.signed), snapshot.withheld) == ({ZONE}, frozenset())
     assert [path.suffix for path in world.files()] == [".key", ".private"]
-    await until(lambda: SignedFile(world.directory).load() == {ZONE})
+    await until(lambda: SignedFile(world.directory).load().signed == {ZONE})
     # A health state change, a domain list change and a reload all keep the existing signatures.
     publisher.note_change()
     await publisher.revise(lambda config: replace(config, domains={}))
@@ -44,7 +44,7 @@ async def test_a_first_start_makes_a_key_and_signs(world: SigningStage) -> None:
 
 async def test_a_key_that_vanished_makes_no_zone_unsigned(world: SigningStage) -> None:
     await world.start()
-    await until(lambda: SignedFile(world.directory).load() == {ZONE})
+    await until(lambda: SignedFile(world.directory).load().signed == {ZONE})
     kept = {path: path.read_bytes() for path in world.files()}
     for path in kept:
         path.unlink()
@@ -120,7 +120,7 @@ async def test_no_time_in_a_file_takes_the_signatures_away(world: SigningStage) 
     private.write_text(text + "".join(f"{end}: 20200101000000\n" for end in ends))
     assert not (await world.reload()).signed
     assert world.signing.current.ended == (ZONE,)
-    await until(lambda: not SignedFile(world.directory).load())
+    await until(lambda: not SignedFile(world.directory).load().signed)
     # When signing is enabled again, the zone gets a new key.
     text = world.path.read_text()
     world.path.write_text(text.replace("dnssec: true", "dnssec: false"))
@@ -143,7 +143,7 @@ async def test_a_key_of_another_server_is_waited_for(
         _now: int,
         *,
         is_start: bool,
-        existing: object,
+        **_more: object,
     ) -> tuple[dict[bytes, object], dict[bytes, KeyFileError]]:
         starts.append(is_start)
         return {}, dict.fromkeys(holders, ForeignKeyError(other))

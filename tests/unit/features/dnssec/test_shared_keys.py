@@ -128,7 +128,7 @@ def test_a_hosted_zone_waits_for_the_key_of_its_profile(world: Stage) -> None:
 async def test_a_hosted_zone_whose_copy_is_lost_gets_another_one(world: Stage) -> None:
     world.write(names="other.test", domains=WHOLE)
     await world.start()
-    await until(lambda: SHOP in SignedFile(world.directory).load())
+    await until(lambda: SHOP in SignedFile(world.directory).load().signed)
     for file in world.files():
         file.unlink()
     # The profile's key is lost as well, so the profile and the zone both get SERVFAIL.

@@ -2,14 +2,20 @@
 
 import pytest
 
-from rrdns.features.dnssec.signed_zone_list import holder_of, holder_text, read_memory, write_memory
+from rrdns.features.dnssec.signed_zone_list import (
+    Memory,
+    holder_of,
+    holder_text,
+    read_memory,
+    write_memory,
+)
 from rrdns.model.names import Name, from_text
 
 SIGNED: frozenset[Name | str] = frozenset({from_text("example.com."), from_text("."), "default"})
 
 
 def test_a_written_file_reads_back_unchanged() -> None:
-    assert read_memory(write_memory(SIGNED)) == SIGNED
+    assert read_memory(write_memory(Memory(SIGNED))) == SIGNED
 
 
 def test_names_match_commands_and_metrics() -> None:
@@ -20,7 +26,16 @@ def test_names_match_commands_and_metrics() -> None:
 
 
 @pytest.mark.parametrize(
-    "text", ["", "[]", "{}", '{"format": 2}', '{"format": 1}', '{"format": 1, "signed": [1]}']
+    "text",
+    [
+        "",
+        "[]",
+        "{}",
+        '{"format": 2}',
+        '{"format": 1}',
+        '{"format": 1, "signed": [1]}',
+        '{"format": 1, "signed": [], "confirmed": {"a": "5"}}',
+    ],
 )
 def test_a_damaged_file_is_refused(text: str) -> None:
     with pytest.raises(ValueError):  # noqa: PT011 - the parser's words, or ours
