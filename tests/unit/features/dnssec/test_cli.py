@@ -83,6 +83,12 @@ def test_changes_of_keys(rrdns: Rrdns, stub: ControlStub, verb: str, option: str
     assert (done.stdout, done.stderr) == (SHOWN, "")
 
 
+def test_the_operator_vouches_for_a_silent_server(rrdns: Rrdns, stub: ControlStub) -> None:
+    stub.replies["POST", f"{PLACE}/example.com/key-seen"] = 200, ZONE
+    assert rrdns("dnssec", "roll", "example.com", "--key-seen").stdout == SHOWN
+    assert rrdns("dnssec", "roll", "example.com", "--key-seen", "--ds-seen").exit_code == 2
+
+
 def test_a_lost_key_gets_a_successor(rrdns: Rrdns, config_path: Path, tmp_path: Path) -> None:
     text = config_path.read_text().replace("  example.com:\n", "  example.com:\n    dnssec: true\n")
     config_path.write_text(f"{text}dnssec: {{keys: {tmp_path}/keys}}\n")

@@ -139,6 +139,20 @@ async def test_a_peer_that_is_gone_for_good_is_removed_or_vouched_for(world, is_
     assert (await world.rolling.roll(NAME, ds_seen=True))["state"] == "old key"
 
 
+async def test_vouching_for_a_profile_covers_its_hosted_zones(world):
+    soa = "@ 60 SOA ns.a.test. a.a.test. 1 1 1 1 1\n@ 60 NS ns.a.test.\n"
+    (world.directory / "hosted.test.zone").write_text(soa)
+    world.peer.refusing |= {"a.test.", "b.test.", "hosted.test."}
+    world.configure(CUSTOMERS, has_peer=True)
+    await world.restart()
+    await world.rolling.roll(PROFILE)
+    await world.restart(after=3 * HOUR)
+    await world.says("does not answer for profile:default", PROFILE)
+    assert world.report("hosted.test")["state"] == "new key"
+    assert (await world.rolling.confirm_key(PROFILE))["state"] == "new DS"
+    assert world.report("hosted.test")["state"] == "new DS"
+
+
 async def test_a_peer_from_an_old_backup_takes_the_rollover_back(world, caplog):
     old = await roll_without_peer(world)
     await world.rolling.confirm_key(NAME)
