@@ -17,7 +17,12 @@ from rrdns.features.alerts.model import ALERTS
 from rrdns.features.alerts.url_files import file_problems
 from rrdns.features.audit.cli_domains import about_files
 from rrdns.features.dnssec.cli_key_check import about_keys
-from rrdns.features.domain_sources.cli import count_domains, fetch_lists, unfetched_suffix
+from rrdns.features.domain_sources.cli import (
+    FetchedList,
+    count_domains,
+    fetch_lists,
+    unfetched_suffix,
+)
 from rrdns.features.domain_sources.fetcher import FetchError, fetcher_for
 from rrdns.features.peers.model import PEERS
 from rrdns.model.domains import NO_DOMAINS
@@ -81,10 +86,11 @@ def check_config(
             print_json({"ok": False, "valid": False, "problems": problems_found})
         sys.exit(EXIT_INVALID)
     later = read_later(loaded.config)
+    fetched = fetch_lists(loaded.config) if fetch else []
     problems = (
         *loaded.problems,
         *loaded.advice,
-        *_about_lists(path, copy, loaded),
+        *_about_lists(path, copy, loaded, fetched),
         *about_keys(path, loaded.config),
         *about_files(path, loaded.config),
         *_about_others(path, loaded.config),
@@ -95,7 +101,6 @@ def check_config(
     permissions = list(unreadable([*loaded.files, *later], loaded.config.server.user))
     for line in permissions:
         click.echo(line, err=True)
-    fetched = fetch_lists(loaded.config) if fetch else []
     for each in fetched:
         click.echo(str(each), err=as_json or each.trouble is not None)
     count = count_domains(loaded, fetched) if fetched else loaded.config.domain_count
@@ -125,7 +130,9 @@ def check_config(
         sys.exit(EXIT_INVALID)
 
 
-def _about_lists(path: str, copy: str, loaded: LoadResult) -> Iterator[Problem]:
+def _about_lists(
+    path: str, copy: str, loaded: LoadResult, fetched: Iterable[FetchedList]
+) -> Iterator[Problem]:
     """Yield warnings for domain lists that a server would hold back or could not fetch.
 
     The last good lists are in the state directory, which not every user can read.
@@ -138,13 +145,17 @@ def _about_lists(path: str, copy: str, loaded: LoadResult) -> Iterator[Problem]:
         new, zones = loaded.lists.get(name, NO_DOMAINS), loaded.config.zones
         why = why_held_back(last, new, settings.max_shrink, zones)
         if why is not None:
-            yield replace(HeldBackList(why, last).problem(name), severity=Severity.WARNING)
+            yield replace(HeldBackList(why, last).problem(name, name), severity=Severity.WARNING)
             # Load as a starting server would, with the last good list in place of a held-back one,
             # so that the domains of a held-back list do not count as removed.
             complete = load(path, tolerant=True, recall=kept_list, reader=_CopyReader(path, copy))
-    _, gone = lost_since_accepted(path, complete)
-    for problem in gone:
-        yield replace(problem, file=path, severity=Severity.WARNING)
+    lists = {each.source: each.domains for each in fetched if each.trouble is None}
+    found = lost_since_accepted(complete, lists)
+    if found is not None and found.is_undecided:
+        note = "a reload must fetch the changed lists, or it is refused: test them with --fetch"
+        yield Problem(path, 1, 1, "domains", note, Severity.INFO)
+    elif found is not None:
+        yield from (replace(each, file=path, severity=Severity.WARNING) for each in found.losses)
     for source in settings.others:
         try:
             fetcher_for(source)

@@ -25,7 +25,8 @@ PORT = click.IntRange(0, 65535)
 @click.option(
     "--strict",
     is_flag=True,
-    help="Exit if the configuration is invalid; do not fall back to the last accepted one.",
+    help="Never fall back to the last accepted configuration: exit if this one is invalid, and"
+    " apply it even if it has lost many zones or domains.",
 )
 @config_option()
 @click.pass_obj
@@ -65,7 +66,7 @@ def _load(path: str, *, strict: bool) -> "LoadResult":
     from rrdns.config.files.loader import load
     from rrdns.process.memory import uncollected
     from rrdns.service.cold_start import kept_zones, load_or_recall
-    from rrdns.service.reloads import log_problems
+    from rrdns.service.reloads import log_problems, log_stale
     from rrdns.store.lists import kept_list
 
     # Use the absolute path, as a reload does: files are cached by path, so the start and later
@@ -83,10 +84,8 @@ def _load(path: str, *, strict: bool) -> "LoadResult":
         # Drop privileges before any thread starts: a thread that already exists would keep them.
         renounce()
     logs.set_up(loaded.config.server.log_level, loaded.config.server.log_format)
-    if loaded.stale is not None:
-        log.error(
-            "event=config_stale: %s is refused: starting from the last accepted configuration", path
-        )
+    if loaded.stale is not None and not loaded.is_undecided:
+        log_stale(path)
         for line in loaded.stale.splitlines():
             log.error("event=config_problem %s", line)
     log_problems(loaded.problems)

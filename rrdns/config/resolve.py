@@ -170,6 +170,7 @@ def resolve(checked: ValidatedConfig, inputs: Inputs) -> ResolveResult:
         transfers=transfers,
         intake=intake,
         sections=features.read_sections(report, root, inputs.path, inputs.files, world, mta_sts),
+        unloaded=frozenset(source.name for source in sources),
     )
     lenient = None if report.failed else config
     advice = () if report.failed else advise(checked.document, root, nodes, _hosts(zones), config)

@@ -94,6 +94,8 @@ class Config:
     - `sections` holds the settings of the other features, which `Section.of` reads.
     - `unloaded` names the domain sources for which this server has no content yet. Their domains
       are unknown, so `domains` and `zones` are incomplete.
+    - `subdomain_zones` maps each listed domain that lies within a hosted zone, and therefore has a
+      zone in `zones`, to that hosted zone. Only the active configuration has such zones.
     """
 
     path: str
@@ -113,6 +115,7 @@ class Config:
     intake: PrimarySettings = field(default_factory=PrimarySettings)
     sections: Mapping[str, object] = field(default_factory=dict)
     unloaded: frozenset[str] = frozenset()
+    subdomain_zones: Mapping[Name, Name] = field(default_factory=dict)
 
     def hosts(self) -> Iterator[Host]:
         """Yield the hosts of all zones, in the configuration's order."""

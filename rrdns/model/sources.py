@@ -1,7 +1,7 @@
 """The sources of domain lists, and their current state."""
 
-from collections.abc import Mapping
-from dataclasses import dataclass, field
+from collections.abc import Collection, Mapping
+from dataclasses import dataclass, field, replace
 
 # The name of the list that the API and `rrdns domain add` maintain.
 API = "api"
@@ -52,3 +52,14 @@ class SourceState:
     def age_seconds(self, unix_now: float) -> float:
         """Return the seconds since the list was last known to be current."""
         return 0.0 if self.good_at is None else max(0.0, unix_now - self.good_at)
+
+
+def with_unloaded(
+    states: Mapping[str, SourceState], unloaded: Collection[str]
+) -> dict[str, SourceState]:
+    """Return the states, with a `trouble` for each source that has no content."""
+    why = "it has not been loaded yet, so its domains are not served"
+    return {
+        name: replace(state, trouble=state.trouble or why) if name in unloaded else state
+        for name, state in states.items()
+    }

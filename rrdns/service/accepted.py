@@ -54,7 +54,7 @@ class AcceptedConfiguration(Component):
             self._saver = BackgroundSaver(file.path, take, self._reloads.settled)
             self._saver.start(stack)
             self._saver.note_change()
-            guard(file.path).rewrite = guard(file.counts_path).rewrite = self._rewrite
+            guard(file.path).rewrite = guard(file.outline_path).rewrite = self._rewrite
 
     def _rewrite(self) -> None:
         self._kept = {}
@@ -72,7 +72,7 @@ class AcceptedConfiguration(Component):
         # milliseconds.
         if saver is None or self._reloads.state.stale or files is self._kept or files == self._kept:
             return None
-        config, counts, sources = self._publisher.config, self._reloads.counts, self._domain_lists
+        config, outline, sources = self._publisher.config, self._reloads.outline, self._domain_lists
         lists, broken = (
             sources.kept_lists.files(config, sources.lists),
             [*self._reloads.broken_zones],
@@ -88,7 +88,7 @@ class AcceptedConfiguration(Component):
             saver.pause_seconds = len(copied) / _FILES_PER_SECOND + size_bytes / _BYTES_PER_SECOND
             self._kept = {}
             file.save(
-                config.path, copied, partial(_are_same, files), counts, lists, _absolute(broken)
+                config.path, copied, partial(_are_same, files), outline, lists, _absolute(broken)
             )
             self._kept = files
 

@@ -10,7 +10,7 @@ from rrdns.config.sources import SourceFile
 from rrdns.features.whole_zones.model import LoadCache
 from rrdns.model.errors import RrdnsError
 from rrdns.model.texts import in_utf_8
-from rrdns.store.accepted import AcceptedArchive, AcceptedFile
+from rrdns.store.accepted import UNREADABLE, AcceptedArchive, AcceptedFile
 from rrdns.store.lists import kept_list
 
 
@@ -51,6 +51,8 @@ class SavedFileReader(Reader):
         if copy is None:
             return None, SourceFile(path, failure="there is no saved copy of this file")
         data, mtime = copy
+        if data == UNREADABLE:
+            return stamp(path), SourceFile(path, failure="it could not be read when it was saved")
         return stamp(path), SourceFile(path, in_utf_8(data), mtime)
 
     def find(self, pattern: str) -> list[str]:
@@ -60,7 +62,7 @@ class SavedFileReader(Reader):
 
 
 class _SavedZoneReader(SavedFileReader):
-    """Reads saved copies of the broken zone files, and all other files from disk.
+    """Reads saved copies of the broken zone files and of their includes, and the rest from disk.
 
     `shown` maps the absolute paths of these zone files to the paths used in messages.
     """
@@ -76,4 +78,4 @@ class _SavedZoneReader(SavedFileReader):
 
     def find(self, pattern: str) -> list[str]:
         """Return the display paths of the saved files that match a glob pattern."""
-        return sorted(self._shown[path] for path in super().find(pattern))
+        return sorted(self._shown[path] for path in super().find(pattern) if path in self._shown)

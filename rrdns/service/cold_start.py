@@ -11,19 +11,26 @@ import re
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from pathlib import Path
+from typing import NamedTuple
 
 from rrdns.config.files.loader import LoadResult, load
 from rrdns.config.files.reading import read_bytes
-from rrdns.config.lists.shrinking import Counts, lost
+from rrdns.config.lists.claims import Lists
+from rrdns.config.lists.losses import losses
+from rrdns.config.lists.served import Served, decide, needs_fetch
 from rrdns.features.whole_zones.model import LoadCache
 from rrdns.model.errors import Problem, RrdnsError, Severity
 from rrdns.model.settings import DEFAULT_STATE_DIRECTORY, Config
+from rrdns.model.sources import API
 from rrdns.model.texts import in_utf_8
 from rrdns.service.accepted_zones import SavedFileReader, with_kept_zones
+from rrdns.service.saved_lists import saved_contents
 from rrdns.store.accepted import AcceptedFile
 from rrdns.store.lists import kept_list
 
 _log = logging.getLogger("rrdns")
+
+NO_LISTS: Lists = {}
 
 # Finds `state_directory` in any YAML or JSON notation, in a file that may be too broken to parse.
 _STATE_DIRECTORY = re.compile(
@@ -41,11 +48,21 @@ def kept_zones(directory: Path) -> LoadCache:
     return service.kept_zones(directory)
 
 
-def load_or_recall(path: str) -> LoadResult:
-    """Load the configuration at startup, or the last accepted one if it is refused.
+class Comparison(NamedTuple):
+    """The losses that a configuration causes, and the last accepted one that it is compared with.
 
-    A configuration is refused if it is invalid or has lost most of its zones or domains. The load
-    error is raised if there is no saved configuration to fall back to.
+    `is_undecided` means that a fetch of its domain lists may still bring the lost domains back.
+    """
+
+    accepted: LoadResult
+    losses: list[Problem]
+    is_undecided: bool
+
+
+def load_or_recall(path: str) -> LoadResult:
+    """Load the configuration at startup, or the last accepted one if a reload would refuse it.
+
+    The load error is raised if there is no saved configuration to fall back to.
     """
     try:
         loaded = load(path, tolerant=True, recall=kept_list, kept=kept_zones)
@@ -54,29 +71,59 @@ def load_or_recall(path: str) -> LoadResult:
         if recalled is None:
             raise
         return replace(recalled, stale=str(error))
-    accepted, problems = lost_since_accepted(path, loaded)
-    if accepted is None or not problems:
-        return with_kept_zones(loaded) if loaded.broken_zones else loaded
+    if loaded.broken_zones:
+        loaded = with_kept_zones(loaded)
+    found = lost_since_accepted(loaded)
+    if found is None:
+        return loaded
     # Include errors that explain the loss, such as an unreadable directory.
     own = (each for each in loaded.problems if each.file == path)
     why = [each for each in own if each.severity is Severity.ERROR]
-    return replace(accepted, stale="\n".join(map(str, (*why, *problems))))
+    accepted = replace(found.accepted, stale="\n".join(map(str, (*why, *found.losses))))
+    if not found.is_undecided:
+        return accepted
+    # A source may run a command, so it is fetched only after root is given up, by a first reload.
+    # That reload cannot change `server`, so take the new section now. The user stays, because it
+    # says how far the saved files are trusted.
+    user = accepted.config.server.user or loaded.config.server.user
+    config = replace(accepted.config, server=replace(loaded.config.server, user=user))
+    return replace(accepted, config=config, is_undecided=True)
 
 
-def lost_since_accepted(path: str, loaded: LoadResult) -> tuple[LoadResult | None, list[Problem]]:
-    """Return the last accepted configuration, and errors if `loaded` has lost too much of it.
+def lost_since_accepted(loaded: LoadResult, fetched: Lists = NO_LISTS) -> Comparison | None:
+    """Return what a reload from the last accepted configuration would refuse `loaded` for, if so.
 
-    The saved zone and domain counts are compared first. If they show no excessive loss, the result
-    is (None, []), and the saved configuration is not loaded.
+    `fetched` has the current content of the lists that the caller has fetched.
     """
-    sources, state = loaded.config.sources, loaded.config.server.state_directory
-    if state is None or not sources.keep:
-        return None, []
-    before = AcceptedFile(Path(state)).counts(loaded.config.path)
-    if before is None or not before.may_have_lost(Counts.of(loaded.config), sources.max_shrink):
-        return None, []
-    accepted = _recall(path, [Path(state)])
-    return accepted, [] if accepted is None else lost(accepted.config, loaded.config)
+    config, state = loaded.config, loaded.config.server.state_directory
+    if state is None or not config.sources.keep:
+        return None
+    outline = AcceptedFile(Path(state)).outline(config.path)
+    if outline is None or not outline.may_have_lost(loaded.from_files, loaded.texts):
+        return None
+    accepted = _recall(config.path, [Path(state)])
+    if accepted is None:
+        return None
+    had, has = saved_contents(state, accepted.config, config)
+    others = (source.name for source in config.sources.others if source.name != API)
+    unknown = {name for name in others if needs_fetch(has.get(name), accepted.config, config)}
+    has |= {name: fetched[name] for name in unknown & fetched.keys()}
+    before = decide(accepted.from_files, had)
+    after = decide(loaded.from_files, has, before)
+    problems = losses(before, after)
+    # Zones from primaries are slow to build. They can only excuse a loss, unless their sources
+    # have changed.
+    if problems or before.config.intake.feeds != config.intake.feeds:
+        problems = losses(_with_saved_zones(before), _with_saved_zones(after))
+    return Comparison(accepted, problems, bool(unknown - fetched.keys())) if problems else None
+
+
+def _with_saved_zones(served: Served) -> Served:
+    if not served.config.intake.feeds:
+        return served
+    from rrdns.features.primaries.service import resumed
+
+    return replace(served, config=resumed(served.config)[0])
 
 
 def last_accepted(config: Config) -> Config | None:

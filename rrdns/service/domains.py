@@ -7,13 +7,12 @@ batched into one write and one publish.
 import asyncio
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
-from typing import Protocol
+from typing import Protocol, TypeAlias
 from weakref import ref
 
 from rrdns.config.lists.claims import Lists
-from rrdns.config.lists.domains import parse_texts
 from rrdns.config.lists.name_validation import ListChange, read_change
-from rrdns.config.lists.reserved_names import taken_by
+from rrdns.config.lists.reserved_names import IS_A_ZONE, reserved_by
 from rrdns.features.primaries.model import HostedZoneState, PrimarySource
 from rrdns.model.domain_changes import Changes
 from rrdns.model.domains import NO_DOMAINS, DomainMap
@@ -22,9 +21,10 @@ from rrdns.model.names import Name
 from rrdns.model.settings import Config
 from rrdns.model.sources import API
 from rrdns.model.zones import Profile
-from rrdns.service.lists import DomainLists
+from rrdns.service.lists import Accept, DomainLists
 from rrdns.service.publisher import Publisher
 from rrdns.service.reloads import Reloads
+from rrdns.service.subdomains import without_subdomains
 from rrdns.store.guard import UnreadableFileError
 
 _NOT_KEPT = "this will not survive a restart: server.state_directory is not in use"
@@ -49,6 +49,10 @@ class TransferredZones(Protocol):
     async def accept(self, source: str) -> bool:
         """Accept a catalog update that was held back; return whether there was one."""
         ...
+
+
+# The whole content of the API's list, and the part of it that can be served.
+_NewList: TypeAlias = tuple[DomainMap, DomainMap]
 
 
 @dataclass(slots=True)
@@ -90,7 +94,10 @@ class Domains:
         return result
 
     def _with_whole_zones(self, config: Config, lists: Lists) -> tuple[DomainMap, Lists]:
-        domains, whole = DomainMap.of(config.domains), dict(config.whole_zones())
+        domains, whole = (
+            DomainMap.of(config.domains),
+            dict(without_subdomains(config).whole_zones()),
+        )
         if not whole:
             return domains, lists
         feeds = {} if self.primaries is None else self.primaries.feeds(config)
@@ -99,7 +106,7 @@ class Domains:
             source = feeds[name].name if name in feeds else ZONE_FILES
             by_source.setdefault(source, {})[name] = profile
         more = {source: NO_DOMAINS.changed(zones, ()) for source, zones in by_source.items()}
-        return domains.changed(whole, ()), {**lists, **more}
+        return domains.changed(whole, ()), {**more, **lists}
 
     def zone(self, name: Name) -> HostedZoneState | None:
         """Return the status of a domain's whole zone, or None if it has no whole zone."""
@@ -132,7 +139,7 @@ class Domains:
             raise NoListError(
                 f"no domain list from {source} is held back; the sources are {sources}"
             )
-        done = await self._reloads.reload(accept=[source])
+        done = await self._reloads.reload(Accept(files=(source,)))
         if done.refused:
             raise NoListError("\n".join(done.errors))
 
@@ -185,8 +192,8 @@ class Domains:
         try:
             self._check_item()
             results, changed = await asyncio.to_thread(self._keep, requests)
-            if changed is not self._domain_lists.lists[API]:
-                await self._domain_lists.enter({**self._domain_lists.lists, API: changed})
+            if changed is not None:
+                await self._domain_lists.enter(API, *changed)
         except Exception as error:
             for request in requests:
                 request.done.set_exception(error)
@@ -194,10 +201,13 @@ class Domains:
             for request, change in zip(requests, results, strict=True):
                 request.done.set_result(change)
 
-    def _keep(self, requests: Sequence[_Request]) -> tuple[list[ListChange], DomainMap]:
-        """Save the requests' changes; return each request's result and the new API list."""
-        config, lists = self._publisher.config, self._domain_lists.lists
-        taken = taken_by(config.zones)
+    def _keep(self, requests: Sequence[_Request]) -> tuple[list[ListChange], _NewList | None]:
+        """Save the requests' changes; return each request's result, and the new list if any."""
+        config, content = self._publisher.config, self._domain_lists.contents[API]
+        # Requests apply to the whole list, also to the domains that cannot be served now.
+        lists = {**self._domain_lists.lists, API: content}
+        hosted = dict.fromkeys(config.zones.keys() - config.subdomain_zones.keys(), IS_A_ZONE)
+        taken = reserved_by(config.zones) | hosted
         ahead: dict[Name, Profile | None] = {}
         results = []
         for request in requests:
@@ -207,16 +217,13 @@ class Domains:
                     f"a reload has just removed the profile {request.profile}"
                 )
             results.append(read_change(request.names, profile, API, lists, taken, ahead))
-            if profile is None and self._domain_lists.left_out:
-                # Also remove listed domains that a configured zone hides, or they would reappear
-                # when that zone is removed.
-                ahead |= dict.fromkeys(parse_texts(request.names).names)
             ahead.update(results[-1].changed)
         put = {name: profile for name, profile in ahead.items() if profile is not None}
         changes = Changes(put, [name for name in ahead if name not in put])
         if not ahead:
-            return results, lists[API]
-        changed = lists[API].changed(*changes)
+            return results, None
+        changed, served = content.changed(*changes), self._domain_lists.lists[API]
+        served = changed if served is content else served.changed(*changes)
         try:
             kept = self._domain_lists.kept_lists.keep_changes(API, changes, changed, config)
         except UnreadableFileError as error:
@@ -226,7 +233,7 @@ class Domains:
             raise NotSavedError(text) from None
         if not kept:
             results = [replace(each, warnings=[*each.warnings, _NOT_KEPT]) for each in results]
-        return results, changed
+        return results, (changed, served)
 
 
 def _state_of_zone_file(config: Config, name: Name) -> HostedZoneState | None:

@@ -9,7 +9,9 @@ from collections.abc import Mapping
 from contextlib import AsyncExitStack, suppress
 from typing import TYPE_CHECKING
 
+from rrdns.model.settings import Config
 from rrdns.service.component import Component
+from rrdns.service.publisher import Publisher
 
 if TYPE_CHECKING:
     from rrdns.features.domain_sources.polling import ListSource
@@ -26,32 +28,28 @@ class FirstLists(Component):
 
     - `may_take` is set once fetched lists may be activated, which is when the components that they
       affect have started.
-    - `were_complete` becomes true once every source has had a saved or fetched list. Until then,
-      some customers' domains are missing.
+    - `were_complete` becomes true once every source has content. Until then, some customers'
+      domains are missing. It stays true when a reload adds a source.
     """
 
-    def __init__(self, sources: Mapping[str, "ListSource"]) -> None:
+    def __init__(self, sources: Mapping[str, "ListSource"], publisher: Publisher) -> None:
         self.may_take = asyncio.Event()
         self.were_complete = False
         self._sources = sources
+        self._publisher = publisher
         self._until = time.monotonic() + _SECONDS
-        self._had: set[str] = set()
-
-    def note(self, source: str) -> None:
-        """Record that a source's domain list is available, so that startup need not wait for it."""
-        self._had.add(source)
-        self._poll()
 
     async def start(self, stack: AsyncExitStack) -> None:  # noqa: ARG002 - there is nothing to end
         """Wait until each source without a list has been tried once, for a few seconds at most."""
         self.may_take.set()
-        self._poll()
-        new = [each for name, each in self._sources.items() if name not in self._had]
+        config = self._publisher.config
+        self.adopt(config)
+        new = [each for name, each in self._sources.items() if name in config.unloaded]
         with suppress(TimeoutError):
             async with asyncio.timeout(max(self._until - time.monotonic(), _MIN_SECONDS)):
                 await asyncio.gather(*(each.heard.wait() for each in new))
         await asyncio.gather(*(each.tried.wait() for each in new if each.heard.is_set()))
 
-    def _poll(self) -> None:
-        if self.may_take.is_set() and self._sources.keys() <= self._had:
-            self.were_complete = True
+    def adopt(self, config: Config) -> None:
+        """Note whether all sources have content now."""
+        self.were_complete |= not config.unloaded

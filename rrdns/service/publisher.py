@@ -24,6 +24,7 @@ from rrdns.model.snapshot import Snapshot
 from rrdns.process.threads import in_background
 from rrdns.selection.select import NO_OVERRIDES, Overrides
 from rrdns.selection.snapshot import make_snapshot
+from rrdns.service.subdomains import with_subdomains, without_subdomains
 from rrdns.table.compiler import compile_table
 from rrdns.table.table import Table
 
@@ -183,8 +184,9 @@ class Publisher:
     async def revise(self, make: Callable[[Config], Config]) -> None:
         """Replace the active configuration with `make(config)`, and publish the result.
 
-        `make` runs in a thread, one call at a time. If it raises, nothing changes. All components
-        adopt the new configuration before it is served.
+        `make` runs in a thread, one call at a time. If it raises, nothing changes. It sees no
+        subdomain zones, which are derived from its result. All components adopt the new
+        configuration before it is served.
         """
         async with self._revising:
             config, index, table = await in_background(self._prepare, make)
@@ -207,7 +209,8 @@ class Publisher:
 
     def _prepare(self, make: Callable[[Config], Config]) -> tuple[Config, Index, Table]:
         before = self.table
-        config = self._inputs.settle(make(self.config), before.snapshot)
+        config = with_subdomains(make(without_subdomains(self.config)), self.config)
+        config = self._inputs.settle(config, before.snapshot)
         index = index_of(config, self.index)
         snapshot = self._snapshot(
             config,

@@ -4,7 +4,7 @@ import asyncio
 import logging
 import signal
 import time
-from collections.abc import Awaitable, Callable, Container, Iterable, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from contextlib import AsyncExitStack, closing
 from dataclasses import replace
 from functools import partial
@@ -15,7 +15,7 @@ from rrdns.config.features import lost_mta_sts_names
 from rrdns.config.files.loader import LoadResult, Recall, load
 from rrdns.config.files.reading import Reader, Stamp
 from rrdns.config.files.watch import Watcher
-from rrdns.config.lists.shrinking import Counts
+from rrdns.config.lists.outline import Outline
 from rrdns.features.whole_zones.model import KnownFile, LoadCache
 from rrdns.model.errors import ConfigError, Problem, RrdnsError, Severity
 from rrdns.model.names import Name
@@ -26,7 +26,7 @@ from rrdns.process.threads import in_background
 from rrdns.selection.overrides import released
 from rrdns.service.accepted_zones import with_kept_zones
 from rrdns.service.component import Component
-from rrdns.service.lists import DomainLists
+from rrdns.service.lists import NO_LOSS, Accept, DomainLists
 from rrdns.service.publisher import Publisher
 from rrdns.web.concerns import Concern, Level
 from rrdns.web.feature_status import FeatureStatus
@@ -44,24 +44,14 @@ _LEVELS = {
 }
 
 
-class _Everything:
-    def __contains__(self, _: object) -> bool:
-        return True
-
-
-# A container that contains every name. Pass it as `accept` to accept all domain files, even those
-# that lost too many domains.
-EVERYTHING = _Everything()
-
-
 class Reloads(Component):
     """Reloads the configuration.
 
     - `state` is the outcome of the last load.
     - `files` has the stamps of the active configuration's files.
-    - `counts` has the active configuration's numbers of zones and domains.
+    - `outline` summarizes the active configuration for the next start.
     - `cache` holds parse results, except zones, for the next reload.
-    - `zone_files` and `broken_zones` have the status of the zone files.
+    - `broken_zones` has the first error of each broken zone file.
     - `notify_systemd` sends a notification to systemd.
     - `load_features` is awaited with each loaded configuration before it becomes active.
     - `key_problems` returns the reasons why zones are not signed. The DNSSEC feature sets it.
@@ -85,9 +75,10 @@ class Reloads(Component):
                 stale=True,
             )
         self.files: Mapping[str, Stamp | None] = loaded.files
-        self.counts = Counts.of(loaded.config)
-        self.zone_files, self.broken_zones = loaded.zone_files, loaded.broken_zones
+        self.outline = Outline.of(loaded.from_files, loaded.texts)
+        self.broken_zones = loaded.broken_zones
         self.cache = without_zones(loaded.cache)
+        self._is_undecided = loaded.is_undecided
         self._empty_files = self._accepted_empty_files = loaded.empty_zone_files
         self._publisher = publisher
         self._domain_lists = domain_lists
@@ -139,12 +130,13 @@ class Reloads(Component):
         """Start a reload; its outcome is in the log and in `state`."""
         self._tasks.start(self.reload(), "reload")
 
-    async def reload(self, accept: Container[str] = ()) -> ReloadResult:
-        """Reload; a refused configuration changes nothing.
+    async def finish_start(self) -> None:
+        """Reload if the start could not decide on the configuration without fetching a list."""
+        if self._is_undecided and (await self.reload()).refused:
+            log_stale(self._publisher.config.path)
 
-        Domain files named in `accept` are used even if they have lost too many domains. Pass
-        `EVERYTHING` to accept all.
-        """
+    async def reload(self, accept: Accept = NO_LOSS) -> ReloadResult:
+        """Reload; a refused configuration changes nothing."""
         async with self._in_progress:
             self._notify_systemd(f"RELOADING=1\nMONOTONIC_USEC={time.monotonic_ns() // 1000}")
             before, answered = self._publisher.config, self._publisher.table.snapshot
@@ -175,10 +167,14 @@ class Reloads(Component):
                 + lost,
             )
 
-    def _recall(self, accept: Container[str]) -> Recall:
-        return lambda _, name: None if name in accept else self._domain_lists.lists.get(name)
+    def _recall(self, accept: Accept) -> Recall:
+        lists = self._domain_lists
+        # An accepted file is compared with the version that was held back: it may have lost more
+        # domains since the operator saw it.
+        last = {**lists.lists, **{name: lists.held_lists.get(name) for name in accept.files}}
+        return lambda _, name: None if accept.everything else last.get(name)
 
-    async def _load(self, accept: Container[str]) -> LoadResult:
+    async def _load(self, accept: Accept) -> LoadResult:
         path, recall = self._publisher.config.path, self._recall(accept)
         cache = self._cache_with_zones()
         loaded = await in_background(partial(load, path, tolerant=True, recall=recall, cache=cache))
@@ -195,13 +191,12 @@ class Reloads(Component):
                 # The profiles have changed, but zones whose file is broken still have the old
                 # profiles' records. Rebuild those zones from the saved copies of their files.
                 loaded = await in_background(partial(with_kept_zones, loaded))
-        await self._domain_lists.take_over(loaded, accept=bool(accept))
-        self.files = loaded.files
-        self.counts = Counts.of(loaded.config)
-        self.zone_files, self.broken_zones = loaded.zone_files, loaded.broken_zones
+        outline = await in_background(Outline.of, loaded.from_files, loaded.texts)
+        await self._domain_lists.take_over(loaded, accept)
+        self.files, self.outline, self.broken_zones = loaded.files, outline, loaded.broken_zones
         self.cache = without_zones(loaded.cache)
         self._empty_files = loaded.empty_zone_files
-        if accept is EVERYTHING:
+        if accept.everything:
             self._accepted_empty_files = self._empty_files
         else:
             self._accepted_empty_files &= self._empty_files
@@ -298,6 +293,13 @@ def _key_changes(old: Snapshot, new: Snapshot) -> list[str]:
 def without_zones(cache: LoadCache) -> LoadCache:
     """Return the parse cache without its zones; a reload uses the active zones instead."""
     return replace(cache, earlier=replace(cache.earlier, zones={}), kept={})
+
+
+def log_stale(path: str) -> None:
+    """Log that the server has started from the last accepted configuration."""
+    _log.error(
+        "event=config_stale: %s is refused: starting from the last accepted configuration", path
+    )
 
 
 def log_problems(problems: Iterable[Problem]) -> None:

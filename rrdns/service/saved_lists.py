@@ -2,21 +2,21 @@
 
 import asyncio
 import logging
-from collections.abc import Awaitable, Callable, Collection, Iterable, Mapping, Sequence
-from functools import partial
+from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
+from functools import cache, partial
 from pathlib import Path
 
 from rrdns.config.files.loader import LoadResult
 from rrdns.config.lists.claims import Lists
 from rrdns.config.lists.domains import as_lines
-from rrdns.config.lists.list_log import change_text, digest_of, whole_text
+from rrdns.config.lists.list_log import change_text, digest_of, read_list, whole_text
 from rrdns.model.domain_changes import Changes
 from rrdns.model.domains import DomainMap
 from rrdns.model.settings import Config
 from rrdns.model.sources import API, Source
 from rrdns.process.threads import in_background
 from rrdns.store.guard import guard
-from rrdns.store.lists import ListFiles
+from rrdns.store.lists import ListFiles, kept_list
 
 _log = logging.getLogger("rrdns.sources")
 
@@ -42,9 +42,6 @@ class SavedLists:
         self._files = files
         self._is_saving_optional = is_saving_optional
         self._reread = reread
-        # The full text of the API's domain list. It is kept only while the list has domains that
-        # the configuration cannot serve, so that saving the list does not lose them.
-        self._api_text: list[bytes] | None = None
         self._write_error: str | None = None
         # Writes that are still pending or must be retried: the names of lists, and the function
         # that saves copies of the domain files.
@@ -86,8 +83,6 @@ class SavedLists:
         self._watch(files, source)
         if source != API:
             return text
-        if text is None and self._api_text is not None and not self.is_api_unreadable:
-            return b"".join(self._api_text)
         if self.is_api_unreadable:
             return await in_background(files.salvage, API)
         if text is not None and not files.can_append(API):
@@ -100,18 +95,9 @@ class SavedLists:
         """Whether the API's file is unreadable; changes are refused until it is repaired."""
         return self._files is not None and self._files.guard(API).is_blocked
 
-    def retain_api_text(self, text: bytes | None) -> None:
-        """Remember the full text of the API's list, so that rewrites keep its unserved domains."""
-        self._api_text = None if text is None else [text[: text.rfind(b"\n") + 1]]
-
     def _watch(self, files: ListFiles, source: str) -> None:
         files.guard(source).rewrite = partial(self._late.add, source)
         files.guard(source).reread = self._reread if source == API else None
-
-    def _whole_text(self, source: str, domains: DomainMap, config: Config) -> Iterable[bytes]:
-        if source == API and self._api_text is not None:
-            return self._api_text
-        return whole_text(domains, _digest(source, config))
 
     def files(self, config: Config, lists: Collection[str]) -> dict[str, str]:
         """Map the absolute path of each domain file whose list is saved to the list's name."""
@@ -154,16 +140,11 @@ class SavedLists:
         if files is None:
             return False
         self._watch(files, source)
-        change = change_text(*changes)
-        retained = self._api_text if source == API else None
         is_deferred = source == API and self._is_saving_optional()
         if is_deferred:
             self._late.add(source)
-        elif source in self._late or not files.append(source, change):
-            whole = self._whole_text(source, changed, config)
-            files.replace(source, whole if retained is None else [*whole, change])
-        if retained is not None:
-            retained.append(change)
+        elif source in self._late or not files.append(source, change_text(*changes)):
+            files.replace(source, whole_text(changed, _digest(source, config)))
         return not is_deferred
 
     async def keep(
@@ -177,7 +158,7 @@ class SavedLists:
         if changes is not None:
             done = await self._write(lambda: self.keep_changes(source, changes, domains, config))
         else:
-            text = self._whole_text(source, domains, config)
+            text = whole_text(domains, _digest(source, config))
             done = await self._write(lambda: files.replace(source, text))
         (self._late.discard if done else self._late.add)(source)
         self._report()
@@ -234,6 +215,30 @@ class SavedLists:
             is_pending = self._late or self._late_files is not None
             error = self._write_error or directory.write_error
             directory.write_error = error if is_pending else None
+
+
+def saved_contents(directory: str, *configs: Config) -> list[dict[str, DomainMap]]:
+    """Return the saved content of the API's and the fetched lists, for each configuration.
+
+    This changes and reports nothing, so it can be used before the server has started.
+    """
+    if not any(config.sources.others for config in configs):
+        return [{} for _ in configs]
+    from rrdns.features.domain_sources.config import former_lists
+
+    beginnings = ListFiles(Path(directory)).beginnings()
+    digests = {name: digest_of(line) for name, line in beginnings.items()}
+
+    @cache
+    def read(name: str) -> DomainMap | None:
+        text = kept_list(directory, name)
+        return None if text is None else read_list(text, {})
+
+    names = (former_lists(digests, config.sources.others) for config in configs)
+    return [
+        {source: content for source, name in each.items() if (content := read(name)) is not None}
+        for each in names
+    ]
 
 
 def _digest(name: str, config: Config) -> str:

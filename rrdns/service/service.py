@@ -19,6 +19,7 @@ from functools import partial
 from rrdns.config.files.loader import LoadResult
 from rrdns.model.assessment import Assessments
 from rrdns.model.settings import Config
+from rrdns.model.sources import with_unloaded
 from rrdns.model.state_files import StateFileProblem
 from rrdns.prober.spawn import CheckerProcess, spawn_checker
 from rrdns.prober.supervisor import States
@@ -39,16 +40,17 @@ from rrdns.service.domains import Domains
 from rrdns.service.features import Context, FeatureGroup, RunningFeatures, resume_features
 from rrdns.service.first_address_counts import RecentFirstAddresses
 from rrdns.service.history import RecordedHistory
-from rrdns.service.lists import DomainLists
+from rrdns.service.lists import Accept, DomainLists
 from rrdns.service.overrides import OperatorOverrides, name_servers
 from rrdns.service.privileges import Privileges
 from rrdns.service.publisher import Inputs, Publisher
-from rrdns.service.reloads import EVERYTHING, Reloads
+from rrdns.service.reloads import Reloads
 from rrdns.service.resets import NodeResets
 from rrdns.service.restart import PendingRestart
 from rrdns.service.serials import ZoneSerials
 from rrdns.service.state_directory import StateDirectory
 from rrdns.service.state_watcher import StateWatcher
+from rrdns.service.subdomains import with_subdomains
 from rrdns.service.web import ControlSocket, Pages
 from rrdns.store.history import HistoryFile
 from rrdns.store.lists import ListFiles
@@ -113,7 +115,7 @@ class Service:
         self._notifier = notifier
         self._unadopted: list[str] = []
         config, feature_states = resume_features(loaded.config)
-        config, known_serials = serials.resumed(config)
+        config, known_serials = serials.resumed(with_subdomains(config))
 
         # Create the core components, which every server has.
         self.features = features = RunningFeatures()
@@ -214,6 +216,7 @@ class Service:
         for component in self._order:
             await component.start(stack)
         stack.callback(self._notify_systemd, "STOPPING=1")
+        await self.reloads.finish_start()
         self.is_answering = True
         binding, control = self.answers.binding, self.publisher.config.server.control
         line = (
@@ -266,9 +269,7 @@ class Service:
 
         With `accept`, it is activated even if it has lost too many zones or domains.
         """
-        done = await self.reloads.reload(EVERYTHING if accept else ())
-        if accept and not done.refused:
-            await self.domain_lists.accept_all()
+        done = await self.reloads.reload(Accept(everything=accept))
         warnings = [*done.warnings, *(concern.text for concern in self._restart.status().concerns)]
         return replace(done, warnings=warnings, restart_needed=self._restart.keys)
 
@@ -295,7 +296,7 @@ class Service:
 
     @property
     def ready(self) -> bool:
-        """Whether DNS is being served and every domain list has been loaded."""
+        """Whether DNS is being served and every domain source has had content."""
         return self.is_answering and self.domain_lists.first.were_complete
 
     def state_files(self) -> tuple[StateFileProblem, ...]:
@@ -305,7 +306,7 @@ class Service:
     def view(self) -> View:
         """Return a snapshot of the server's current state."""
         publisher, checks = self.publisher, self.checking.checks
-        reporting = (self._restart, self.reloads, *self.features.components)
+        reporting = (self._restart, self.reloads, self.domain_lists, *self.features.components)
         statuses = tuple(each.status() for each in reporting)
         sources = {name: state for each in statuses for name, state in each.sources.items()}
         return View(
@@ -326,7 +327,7 @@ class Service:
             overrides=self.operator_overrides.current,
             saved_overrides=self.operator_overrides.saved,
             history=self._history.recorder.history(),
-            sources={**self.domain_lists.states(), **self.reloads.zone_files, **sources},
+            sources=with_unloaded(sources, publisher.config.unloaded),
             monotonic_now=time.monotonic(),
             unix_now=time.time(),
             name=publisher.config.server.identity or socket.gethostname(),

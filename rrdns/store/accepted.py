@@ -2,13 +2,15 @@
 
 import json
 import os
+import re
 from collections.abc import Callable, Collection, Iterable, Mapping
 from contextlib import suppress
-from dataclasses import asdict, dataclass, fields
+from dataclasses import dataclass
+from itertools import chain
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from rrdns.config.lists.shrinking import Counts
+from rrdns.config.lists.outline import Outline
 from rrdns.store.guard import guard
 from rrdns.store.json_files import read_json, restored, write_json
 from rrdns.store.lists import ListFiles
@@ -17,7 +19,7 @@ if TYPE_CHECKING:
     import zipfile
 
 _FILE_NAME = "accepted.zip"
-_COUNTS_NAME = "accepted.json"
+_OUTLINE_NAME = "accepted.json"
 _INDEX = "index.json"
 _FORMAT = 1
 # The fastest compression level; it still shrinks zone files to a third.
@@ -27,7 +29,8 @@ _LEVEL = 1
 _SMALL_BYTES = 1 << 12
 # Archived in place of an unreadable file. The line is a syntax error in zone files and domain
 # lists, so that an incomplete zone is never served with false negative answers.
-_UNREADABLE = b"! this file could not be read\n"
+UNREADABLE = b"! this file could not be read\n"
+_INCLUDE = re.compile(rb'^\s*\$INCLUDE\s+(?:"([^"\n]+)"|([^\s;]+))', re.IGNORECASE | re.MULTILINE)
 NO_LISTS: Mapping[str, str] = {}
 
 
@@ -52,7 +55,7 @@ def _copy(archive: "zipfile.ZipFile", path: str, name: str) -> float:
     except OSError:
         # Archive a placeholder instead of failing: a configuration can be accepted although one of
         # its zone files is unreadable.
-        archive.writestr(name, _UNREADABLE)
+        archive.writestr(name, UNREADABLE)
         return 0.0
     try:
         status = os.fstat(descriptor)
@@ -65,8 +68,39 @@ def _copy(archive: "zipfile.ZipFile", path: str, name: str) -> float:
         os.close(descriptor)
 
 
-def _counts(document: Mapping[str, Any]) -> Counts:
-    return Counts(*(int(document[each.name]) for each in fields(Counts)))
+def _outline(document: Mapping[str, Any]) -> Outline:
+    # Releases before 0.5.2 saved only the counts. The empty digest matches no configuration.
+    apexes = tuple(map(bytes.fromhex, document.get("apexes", ())))
+    counts = int(document["whole_zones"]), int(document["domains"])
+    return Outline(str(document.get("outline", "")), apexes, *counts)
+
+
+def _summary(outline: Outline) -> dict[str, object]:
+    return {
+        "zones": len(outline.apexes),
+        "whole_zones": outline.whole_zones,
+        "domains": outline.domains,
+        "outline": outline.digest,
+        "apexes": [apex.hex() for apex in outline.apexes],
+    }
+
+
+def _with_included(
+    some: Collection[str], paths: Collection[str], read: Callable[[str], bytes]
+) -> set[str]:
+    """Return the archived `paths` that are in `some`, or that those zone files may include."""
+    found = new = {path for path in some if path in paths}
+    while named := {
+        (Path(path).parent, os.path.basename(os.fsdecode(name)))  # noqa: PTH119
+        for path in new
+        for match in _INCLUDE.finditer(read(path))
+        for name in filter(None, match.groups())
+    }:
+        directories, names = {each for each, _ in named}, {each for _, each in named}
+        same_name = (path for path in paths if path.rpartition("/")[2] in names)
+        new = {path for path in same_name if directories & set(Path(path).parents)} - found
+        found = found | new
+    return found
 
 
 class AcceptedFile:
@@ -74,7 +108,7 @@ class AcceptedFile:
 
     def __init__(self, directory: Path) -> None:
         self.path = directory / _FILE_NAME
-        self.counts_path = directory / _COUNTS_NAME
+        self.outline_path = directory / _OUTLINE_NAME
         self._lists = ListFiles(directory)
 
     def save(
@@ -82,7 +116,7 @@ class AcceptedFile:
         configuration: str,
         paths: Iterable[str],
         still: Callable[[], bool],
-        counts: Counts,
+        outline: Outline,
         lists: Mapping[str, str] = NO_LISTS,
         broken: Collection[str] = (),
     ) -> None:
@@ -90,15 +124,16 @@ class AcceptedFile:
 
         - `still` is called after copying. If it returns False, the files have changed since they
           were accepted, and the old archive is kept.
-        - `counts` is saved in a separate small file, which is quick to read at startup.
+        - `outline` is saved in a separate small file, which is quick to read at startup.
         - `lists` maps the path of a domain list to the name of its copy in `ListFiles`. Only that
           name is archived.
-        - `broken` are the paths of broken zone files. Their previous copies are kept, because their
-          zones are still served from those copies.
+        - `broken` are the paths of broken zone files. Their previous copies are kept, with those of
+          the files that they include, because their zones are still served from those copies.
         """
         import zipfile
 
-        older = self.load(configuration, broken) if broken else None
+        previous = self.load(configuration, broken) if broken else None
+        older = {} if previous is None else previous.files
         temporary = self.path.with_suffix(".tmp")
         try:
             descriptor = os.open(temporary, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600)
@@ -107,13 +142,13 @@ class AcceptedFile:
                     file, "w", zipfile.ZIP_DEFLATED, compresslevel=_LEVEL, strict_timestamps=False
                 ) as archive:
                     index, list_index = {}, {}
-                    for number, path in enumerate(paths):
+                    for number, path in enumerate(dict.fromkeys(chain(paths, older))):
                         if path in lists and self._lists.has(lists[path]):
                             is_there = os.access(path, os.R_OK)
                             mtime = Path(path).stat().st_mtime if is_there else 0
                             list_index[path] = [lists[path], mtime]
-                        elif older is not None and path in older.files:
-                            data, mtime = older.files[path]
+                        elif path in older:
+                            data, mtime = older[path]
                             archive.writestr(str(number), data)
                             index[str(number)] = [path, mtime]
                         else:
@@ -126,14 +161,14 @@ class AcceptedFile:
             if still():
                 with guard(self.path).writing():
                     temporary.replace(self.path)
-                write_json(self.counts_path, {**header, **asdict(counts)})
+                write_json(self.outline_path, {**header, **_summary(outline)})
         finally:
             with suppress(OSError):
                 temporary.unlink(missing_ok=True)
 
     def verify(self) -> None:
         """Report the archive files if they are unreadable; a normal start does not read them."""
-        restored(self.counts_path, _counts)
+        restored(self.outline_path, _outline)
         guard(self.path).load(self._verify_archive)
 
     def _verify_archive(self) -> None:
@@ -144,23 +179,26 @@ class AcceptedFile:
                 raise ValueError("a file in the archive is damaged")
             json.loads(archive.read(_INDEX))
 
-    def counts(self, configuration: str) -> Counts | None:
-        """Return the zone and domain counts saved for this configuration file, or None."""
+    def outline(self, configuration: str) -> Outline | None:
+        """Return the outline saved for this configuration file, or None if there is none."""
 
-        def make(document: dict[str, Any]) -> Counts | None:
-            return _counts(document) if document["configuration"] == configuration else None
+        def make(document: dict[str, Any]) -> Outline | None:
+            return _outline(document) if document["configuration"] == configuration else None
 
         try:
-            return read_json(self.counts_path, make)
-        except (OSError, ValueError):
+            return read_json(self.outline_path, make)
+        except OSError:
             return None
+        except ValueError:
+            # The archive may still be intact. The empty digest matches no configuration.
+            return Outline("")
 
     def load(
         self, configuration: str, some: Collection[str] | None = None
     ) -> AcceptedArchive | None:
         """Return the archived files of a configuration, or None if there is no usable archive.
 
-        If `some` is given, only the files with these paths are read.
+        If `some` is given, only the files with these paths are read, and those that they include.
         """
         return guard(self.path).load(lambda: self._read(configuration, some))
 
@@ -172,11 +210,11 @@ class AcceptedFile:
             index = json.loads(archive.read(_INDEX))
             if index["format"] != _FORMAT or index["configuration"] != configuration:
                 return None
-            files = {
-                str(path): (archive.read(name), float(mtime))
-                for name, (path, mtime) in index["files"].items()
-                if some is None or path in some
-            }
+            saved = {str(path): (name, float(at)) for name, (path, at) in index["files"].items()}
+            paths: Collection[str] = saved
+            if some is not None:
+                paths = _with_included(some, saved, lambda path: archive.read(saved[path][0]))
+            files = {path: (archive.read(saved[path][0]), saved[path][1]) for path in paths}
         for path, (name, mtime) in index.get("lists", {}).items() if some is None else ():
             text = self._lists.read(name)
             if text is not None:

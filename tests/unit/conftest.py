@@ -46,7 +46,7 @@ TIME_LIMITS = {
     "service.answers": ["_CHECK_SECONDS"],
     "service.checks": ["_FIRST_ROUND_SECONDS", "_DISK_SECONDS"],
     "service.first_fetch": ["_SECONDS"],
-    "service.lists": ["_FIRST_SECONDS"],
+    "service.list_contents": ["_FIRST_SECONDS"],
     "service.overrides": ["_SAVE_SECONDS", "_PUBLISH_SECONDS"],
     "service.service": ["_STOP_SECONDS"],
     "service.state_watcher": ["_PATIENCE_SECONDS"],

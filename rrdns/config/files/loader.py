@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, TypeAlias
 
 from rrdns.config.files.exposed_secrets import exposed_secrets
 from rrdns.config.files.reading import Reader, Stamp, read_file
+from rrdns.config.lists.served import Served
 from rrdns.config.lists.shrinking import HeldBackList, LastList, why_held_back
 from rrdns.config.resolve import Inputs, ResolveResult, referenced_files, resolve
 from rrdns.config.sources import SourceFile
@@ -43,13 +44,14 @@ class LoadResult:
     of each file to its stamp (inode, size and modification time), taken just before it was read.
 
     `lists` maps each source's name to its domains. `held_back` gives the reason for each domain
-    file that was replaced by its last good list, and `texts` holds the contents of the other domain
-    files. `unsigned` lists zones that must not become unsigned: a start keeps them signed, and a
-    reload is refused.
+    file that was replaced by its last good list, and `held_lists` the domains that it has now.
+    `texts` holds the contents of the other domain files. `unsigned` lists zones that must not
+    become unsigned: a start keeps them signed, and a reload is refused.
 
     `broken_zones` maps each faulty zone file to its first error, and `zone_files` holds the state
     of each pattern. `cache` holds the parsed zone files for the next load. `stale` is set if this
-    is the last accepted configuration, and says why the files on disk were refused.
+    is the last accepted configuration, and says why the files on disk were refused. `is_undecided`
+    adds that they may be acceptable after all, once their domain lists have been fetched.
     """
 
     config: Config
@@ -64,6 +66,13 @@ class LoadResult:
     stale: str | None = None
     cache: LoadCache = field(default_factory=LoadCache)
     zone_files: Mapping[str, SourceState] = field(default_factory=dict)
+    held_lists: Mapping[str, DomainMap] = field(default_factory=dict)
+    is_undecided: bool = False
+
+    @property
+    def from_files(self) -> Served:
+        """What these files provide, without the API's list and the fetched lists."""
+        return Served(self.config, self.lists, self.zone_files)
 
     @property
     def empty_zone_files(self) -> frozenset[str]:
@@ -143,6 +152,7 @@ def _load(
         resolved.broken_zones,
         cache=zone_files.cache(resolved),
         zone_files=resolved.zone_files,
+        held_lists={name: each.new for name, each in held.items() if each.new is not None},
     )
 
 
@@ -199,17 +209,16 @@ def _resolve_with_last_lists(
     resolved = _resolve(checked, source, _stand_in(files, held), zone_files)
     bad: list[Problem] = []
     for name in last.keys() - held.keys():
-        why = None
+        why, new = None, resolved.lists.get(name, NO_DOMAINS)
         if files[name].failure is None and files[name].data != last[name]:
-            new = resolved.lists.get(name, NO_DOMAINS)
             zones = () if resolved.lenient is None else resolved.lenient.zones
             why = why_held_back(last[name], new, checked.root.sources.max_shrink, zones)
         if why is not None:
-            held[name] = HeldBackList(why, last[name])
+            held[name] = HeldBackList(why, last[name], new)
             bad += [line for line in resolved.bad_lines if line.file == files[name].shown]
     if held:
         resolved = _resolve(checked, source, _stand_in(files, held), zone_files)
-    return resolved, held, [held[name].problem(files[name].shown) for name in held] + bad
+    return resolved, held, [held[name].problem(name, files[name].shown) for name in held] + bad
 
 
 def _stand_in(

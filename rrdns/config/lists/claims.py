@@ -43,6 +43,12 @@ def contested(lists: Lists, source: str, domains: DomainMap) -> Iterator[tuple[N
                 yield name, winner
 
 
+def overruled(lists: Lists, source: str, domains: DomainMap) -> list[str]:
+    """Return the later sources that assign a different profile to any of `domains`."""
+    later = list(lists)[list(lists).index(source) + 1 :]
+    return [other for other in later if any(contested({source: domains}, other, lists[other]))]
+
+
 def merged(lists: Lists) -> DomainMap:
     """Return the union of all lists; if only one has domains, it is returned without a copy."""
     largest = max(lists, key=lambda source: len(lists[source]), default=None)

@@ -19,6 +19,7 @@ from rrdns.config.hostnames import ForbiddenNameError, absolute, check_hostname
 from rrdns.config.scalars import text
 from rrdns.model.names import MAX_LABEL_BYTES, MAX_NAME_BYTES, ROOT, Name, labels
 from rrdns.model.texts import printable, shortened, without_comment
+from rrdns.model.zones import Contents, Profile, Soa
 
 MAX_REPORTED = 100
 # The size of the chunks in which a file is parsed: small enough that each operation on a chunk
@@ -320,3 +321,8 @@ def _parse(
         names.append(name)
         lines.append(number)
     return DomainList(names, lines, errors)
+
+
+def empty_profile(name: str) -> Profile:
+    """Return a profile without records, for a list whose real profile is unknown or irrelevant."""
+    return Profile(name, Contents(Soa(b"\0", b"\0", False, 0, 0, 0, 0, 0, 0), {}))

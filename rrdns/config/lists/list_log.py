@@ -9,7 +9,7 @@ import re
 from collections.abc import Collection, Iterator, Mapping
 from itertools import groupby
 
-from rrdns.config.lists.domains import as_lines, count_lines, parse_domain_file
+from rrdns.config.lists.domains import as_lines, count_lines, empty_profile, parse_domain_file
 from rrdns.model.domains import DomainMap, DomainMapBuilder
 from rrdns.model.names import Name
 from rrdns.model.zones import Profile
@@ -72,26 +72,22 @@ def check_syntax(text: bytes) -> None:
         raise ValueError("the domains at the start of the file have no profile")
 
 
-def read_list(text: bytes, profiles: Mapping[str, Profile]) -> tuple[DomainMap, int]:
-    """Parse a list file; return its domains, and how many had a profile that no longer exists."""
+def read_list(text: bytes, profiles: Mapping[str, Profile]) -> DomainMap:
+    """Parse a list file. A profile that no longer exists is represented by an empty one."""
     whole = text[: text.rfind(b"\n") + 1]
     builder = DomainMapBuilder(count_lines(whole))
+    known = dict(profiles)
     later: dict[Name, Profile | None] = {}
     changing = False
-    lost = 0
     parts = _MARK.split(whole)
     for mark, lines in zip(parts[1::2], parts[2::2], strict=True):
         changing = changing or mark == b"*"
-        profile = profiles.get(mark[1:].decode("utf-8", "replace"))
+        name = mark[1:].decode("utf-8", "replace")
+        profile = known.setdefault(name, empty_profile(name)) if mark.startswith(b"+") else None
         for piece in parse_domain_file(lines):
-            if mark != b"-" and profile is None:
-                lost += len(piece.names)
             if changing:
                 later.update(dict.fromkeys(piece.names, profile))
             elif profile is not None:
                 builder.add(piece.names, profile)
-    domains = builder.build()
-    if not later:
-        return domains, lost
     put = {name: profile for name, profile in later.items() if profile is not None}
-    return domains.changed(put, later.keys() - put.keys()), lost
+    return builder.build().changed(put, later.keys() - put.keys())

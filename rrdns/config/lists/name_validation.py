@@ -1,5 +1,6 @@
 """Validates domain names that come from other systems, and reports the invalid ones."""
 
+from collections import Counter
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 
@@ -15,10 +16,14 @@ from rrdns.model.zones import Profile
 
 @dataclass(slots=True)
 class RejectedNames:
-    """The names that were rejected from a list: their number, and messages for the first few."""
+    """The names that were rejected from a list: their number, and messages for the first few.
+
+    `missing_profiles` counts those that name a profile that does not exist, by its name.
+    """
 
     count: int = 0
     first: list[str] = field(default_factory=list)
+    missing_profiles: Counter[str] = field(default_factory=Counter)
 
     def note(self, messages: Sequence[str], count: int | None = None) -> None:
         """Record rejected names: one for each message, or `count` if that is given."""
@@ -35,7 +40,8 @@ def read_texts(
     """Parse lists with one domain per line; return the domains and the rejected names.
 
     `texts` is keyed by profile name, and None stands for the profile `default`. Names are rejected
-    if they are invalid, are in `taken`, or have an unknown profile.
+    if they are invalid or have an unknown profile. Those in `taken` are reported too, but stay in
+    the result, because another configuration may be able to serve them.
     """
     builder = DomainMapBuilder(sum(count_lines(text) for text in texts.values()))
     rejected = RejectedNames()
@@ -49,13 +55,14 @@ def read_texts(
             if parse_texts([shown]).names:
                 reason = f"{shown} is in the second column: put the domains in the first column"
             rejected.note([reason], count)
+            rejected.missing_profiles += Counter({shown: count})
             continue
         for piece in parse_domain_file(text):
             names = piece.names
             rejected.note([f"line {line}: {message}" for line, message in piece.errors])
             if refused := refused_names(names, taken):
                 rejected.note(list(refused.values()))
-                names = [each for each in names if each not in refused]
+                names = [each for each in names if each not in refused or each in taken]
             duplicates = builder.add(names, profile)
             if len(texts) > 1:
                 others = ((names[index], builder.get(names[index])) for index in duplicates)

@@ -7,13 +7,13 @@ from collections.abc import Mapping, Sequence, Set
 
 from rrdns.model.names import ROOT, Name, Prefix, suffix_offsets, to_text
 from rrdns.model.rrtypes import DS, NS
-from rrdns.model.zone_map import own_zones, packed_zones
+from rrdns.model.zone_map import own_zones
 from rrdns.model.zones import Contents, Zone
 
 # The SOA's RNAME is "hostmaster." plus the domain, and must fit into 255 bytes (RFC 1035, section
 # 2.3.4).
 MAX_DOMAIN_BYTES = 244
-_IS_A_ZONE = "is already configured as a zone"
+IS_A_ZONE = "is already configured as a zone"
 
 
 def taken_names(zones: Mapping[Name, Contents]) -> dict[Name, str]:
@@ -23,7 +23,7 @@ def taken_names(zones: Mapping[Name, Contents]) -> dict[Name, str]:
         why = f"would hide records of the zone {to_text(apex)}"
         ours = _self_delegations(contents)
         taken |= {prefix + apex: why for prefix in contents.prefixes if prefix not in ours}
-    taken |= hiding_names(zones) | dict.fromkeys(zones, _IS_A_ZONE)
+    taken |= hiding_names(zones) | dict.fromkeys(zones, IS_A_ZONE)
     taken.pop(ROOT, None)
     return taken
 
@@ -43,13 +43,13 @@ def _self_delegations(contents: Contents) -> Set[Prefix]:
     }
 
 
-def taken_by(zones: Mapping[Name, Zone]) -> dict[Name, str]:
+def reserved_by(zones: Mapping[Name, Zone]) -> dict[Name, str]:
     """Return the names that a loaded configuration's zones prevent from being domains.
 
-    Unlike `taken_names`, this also covers the zones that are stored in packed form.
+    Hosted zones reserve no name: a list may name them too, and still counts when they are gone.
     """
-    own = taken_names({apex: zone.contents for apex, zone in own_zones(zones).items()})
-    return own | dict.fromkeys(packed_zones(zones), _IS_A_ZONE)
+    own = own_zones(zones).items()
+    return taken_names({apex: zone.contents for apex, zone in own if zone.whole is None})
 
 
 def hiding_names(zones: Mapping[Name, Contents]) -> dict[Name, str]:

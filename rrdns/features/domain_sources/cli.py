@@ -7,7 +7,8 @@ from typing import NamedTuple
 from rrdns.config.files.loader import LoadResult
 from rrdns.config.lists.claims import merged
 from rrdns.config.lists.name_validation import read_texts
-from rrdns.config.lists.reserved_names import taken_by
+from rrdns.config.lists.reserved_names import reserved_by
+from rrdns.config.lists.served import usable
 from rrdns.config.lists.websites import about_websites, websites
 from rrdns.features.domain_sources.fetcher import FetchError, Kind, fetcher_for
 from rrdns.model.domains import NO_DOMAINS, DomainMap
@@ -74,8 +75,9 @@ async def _fetch(source: Source, config: Config) -> FetchedList:
         texts = None if fetcher is None else await fetcher.fetch()
     except FetchError as error:
         return FetchedList(source.name, trouble=str(error))
-    taken = taken_by(config.zones)
-    domains, odd = read_texts(texts or {}, config.profiles, source.profile, taken)
+    taken = reserved_by(config.zones)
+    content, odd = read_texts(texts or {}, config.profiles, source.profile, taken)
+    domains = usable(content, config)
     alone = websites(domains, domains.get)
     warning = about_websites(alone) if alone else ""
     return FetchedList(source.name, domains, None, odd.count, next(iter(odd.first), ""), warning)

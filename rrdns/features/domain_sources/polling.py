@@ -35,7 +35,7 @@ _DEAF_SECONDS = 60.0
 # With more changed names than this, fetch the whole list instead of single names.
 _MAX_NAMES = 1000
 
-Take = Callable[[Source, Texts], Awaitable[SourceState]]
+Take = Callable[[Source, Texts], Awaitable[str | None]]
 TakeSome = Callable[[Source, Texts], Awaitable[bool]]
 
 
@@ -45,7 +45,7 @@ class ListSource:
     - `good_at`: when the list was last known to be current, in unix seconds.
     - `heard`: set after the source's first response or failure.
     - `tried`: set once that first response has also been applied.
-    - `take`: applies a whole list, and returns the changes to `state`.
+    - `take`: applies a whole list, or returns the reason why it is held back.
     - `take_some`: applies a partial update without removals. It returns False if it needs the whole
       list.
     """
@@ -159,8 +159,8 @@ class ListSource:
                 # Store the digest before applying the list, because a reload may reset the digest
                 # meanwhile.
                 self._taken = digest
-                taken = await self._take(self.source, texts)
-                self.state = replace(taken, good_at=self.state.good_at, trouble=self.state.trouble)
+                held_back = await self._take(self.source, texts)
+                self.state = replace(self.state, held_back=held_back)
         except FetchError as error:
             self._fail(error)
         except Exception as error:

@@ -4,12 +4,11 @@ import logging
 from collections.abc import Collection, Iterable, Mapping
 from itertools import islice
 
-from rrdns.config.lists.reserved_names import refused_names, taken_names
+from rrdns.config.lists.reserved_names import refused_names, reserved_by
 from rrdns.features.primaries.catalog import Listing
 from rrdns.features.primaries.model import PrimarySource
 from rrdns.model.names import Name, labels, to_text
 from rrdns.model.settings import Config
-from rrdns.model.zone_map import own_zones
 from rrdns.model.zones import Zone
 
 _log = logging.getLogger("rrdns.sources")
@@ -33,9 +32,7 @@ def fitting(
 
     `put` and `drop` are the zones about to be added to and removed from `config`.
     """
-    objects = own_zones(config.zones)
-    own = {apex: zone.contents for apex, zone in objects.items() if zone.whole is None}
-    refused = refused_names(list(members), taken_names(own))
+    refused = refused_names(list(members), reserved_by(config.zones))
     for name in members:
         zone = put.get(name) or (None if name in drop else config.zones.get(name))
         if len(labels(name)) < 2:

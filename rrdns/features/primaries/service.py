@@ -62,6 +62,7 @@ def create(context: Context) -> "Primaries":
     primaries = context.domains.primaries = Primaries(context.publisher, zones)
     context.serials.left_seconds = zones.left_seconds
     context.domain_lists.completions.append(zones.completed)
+    context.domain_lists.on_refusal.append(zones.roll_back)
     context.answers.set_notify_listener(primaries.notice)
     return primaries
 

@@ -94,7 +94,25 @@ class PrimaryZones:
             names = iter([name for name in self._zones(feed) if name not in same])
             while some := list(islice(names, _AT_ONCE)):
                 config = with_zones(config, {apex: self._zone(config, feed, apex) for apex in some})
-        return config
+        return self._with_unloaded(config)
+
+    def roll_back(self) -> None:
+        """Undo the effect of `completed` on the members, because its result was refused."""
+        self.members = self._active_members
+
+    def _with_unloaded(self, config: Config) -> Config:
+        """Record in `unloaded` the sources whose catalog, or else every zone, is still missing."""
+        feeds = config.intake.feeds
+        missing = {
+            feed.name
+            for feed in feeds
+            if all(
+                self.held.get(name, NOTHING).octets is None
+                for name in (feed.zones if feed.catalog is None else [feed.catalog])
+            )
+        }
+        unloaded = config.unloaded.difference(feed.name for feed in feeds) | missing
+        return config if unloaded == config.unloaded else replace(config, unloaded=unloaded)
 
     def _same(self, config: Config, feed: PrimarySource) -> Mapping[Name, bytes]:
         """Return the packed zones of the active configuration that `config` can reuse."""
@@ -159,7 +177,7 @@ class PrimaryZones:
                 refused[name] = str(error) if isinstance(error, ValueError) else repr(error)
             else:
                 self.held[name] = new
-        return with_zones(config, put, drop) if put or drop else config
+        return self._with_unloaded(with_zones(config, put, drop))
 
     def state(self, config: Config, name: Name) -> HostedZoneState | None:
         """Return the status of a hosted zone (transferred or from a file); None if unknown."""

@@ -29,11 +29,11 @@ async def test_many_files_are_not_copied_again_at_once(monkeypatch: pytest.Monke
             save=save,
             verify=lambda: None,
             path=Path("accepted.zip"),
-            counts_path=Path("accepted.json"),
+            outline_path=Path("accepted.json"),
         )
     )
     reloads: Any = SimpleNamespace(
-        state=SimpleNamespace(stale=False), settled=settled, counts=None, broken_zones={}
+        state=SimpleNamespace(stale=False), settled=settled, outline=None, broken_zones={}
     )
     domain_lists: Any = SimpleNamespace(lists=(), kept_lists=SimpleNamespace(files=lambda *_: {}))
     part = AcceptedConfiguration(publisher, state_directory, reloads, domain_lists)
@@ -65,13 +65,16 @@ async def test_a_copy_that_fails_is_made_again(
 
     publisher: Any = SimpleNamespace(config=SimpleNamespace(path="rrdns.yaml"))
     file = SimpleNamespace(
-        save=save, verify=lambda: None, path=Path("accepted.zip"), counts_path=Path("accepted.json")
+        save=save,
+        verify=lambda: None,
+        path=Path("accepted.zip"),
+        outline_path=Path("accepted.json"),
     )
     state_directory: Any = SimpleNamespace(file=lambda _: file)
     reloads: Any = SimpleNamespace(
         state=SimpleNamespace(stale=False),
         settled=settled,
-        counts=None,
+        outline=None,
         files={"one": None},
         broken_zones={"shop.test.zone": "why"},
     )

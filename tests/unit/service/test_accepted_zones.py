@@ -43,3 +43,28 @@ async def test_the_zone_of_a_broken_file_stays_as_it_was(stage: Stage) -> None:
     assert b"\xc0\0\2\2" in zones[from_text("other.test.")]
     assert loaded.stale is None
     assert [Path(file).name for file in loaded.broken_zones] == ["shop.test.zone"]
+
+
+async def test_a_broken_include_loses_no_zone_at_a_restart(stage: Stage) -> None:
+    directory = stage.path.parent
+    state, zones = directory / "state", directory / "zones"
+    for each in (state, zones):
+        each.mkdir()
+    soa = "@ 60 IN SOA ns.panel.test. root.panel.test. 7 7200 900 1209600 300\n"
+    # The path is that of the server which the files were copied from.
+    (zones / "shop.test.zone").write_text(f"{soa}$INCLUDE /etc/bind/outer.inc\n")
+    (zones / "outer.inc").write_text('$include "inner.inc"\n')
+    (zones / "inner.inc").write_text("www 60 A 192.0.2.1\n")
+    stage.write("127.0.4.1", check="none")
+    text = stage.path.read_text().replace("state_directory: null", f"state_directory: {state}")
+    stage.path.write_text(text + '  - {zone_files: "zones/*.zone"}\n')
+    archive = state / "accepted.zip"
+    async with stage.running(state_directory=str(state)) as service:
+        await until(archive.exists, "the configuration to be kept")
+        before = archive.stat().st_mtime_ns
+        (zones / "inner.inc").write_text("www 60 A 192.0.2.256\n")
+        assert (await service.reload()).errors
+        await until(lambda: archive.stat().st_mtime_ns != before, "the new one to be kept")
+    zone = load_or_recall(str(stage.path)).config.zones[from_text("shop.test.")]
+    assert not zone.contents.is_partial
+    assert zone.contents.rrsets[b"\3www"][1].rdatas == (b"\xc0\0\2\1",)

@@ -38,7 +38,7 @@ async def test_a_small_server_loads_no_feature(stage: Stage):
         assert service.features.components == ()
         view = service.view()
         assert view.snapshot is service.publisher.table.snapshot
-        assert view.sources == service.domain_lists.states()
+        assert view.sources == service.domain_lists.status().sources
 
 
 def running_as_written(stage: Stage):

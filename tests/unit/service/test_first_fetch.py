@@ -15,6 +15,10 @@ def _source() -> Any:
     return SimpleNamespace(heard=asyncio.Event(), tried=asyncio.Event())
 
 
+def _config(*unloaded: str) -> Any:
+    return SimpleNamespace(unloaded=frozenset(unloaded))
+
+
 async def _start(first: FirstLists) -> None:
     async with AsyncExitStack() as stack:
         await first.start(stack)
@@ -22,15 +26,14 @@ async def _start(first: FirstLists) -> None:
 
 async def test_a_start_waits_until_lists_are_applied() -> None:
     old, new = _source(), _source()
-    first = FirstLists({"old": old, "new": new})
-    first.note("old")
+    first = FirstLists({"old": old, "new": new}, SimpleNamespace(config=_config("new")))
     starting = asyncio.create_task(_start(first))
     await first.may_take.wait()
     new.heard.set()
     await asyncio.sleep(0)
     assert not starting.done()
     assert not first.were_complete
-    first.note("new")
+    first.adopt(_config())
     new.tried.set()
     await starting
     assert first.were_complete
@@ -41,19 +44,17 @@ async def test_a_source_that_hangs_does_not_prevent_the_start(
 ) -> None:
     monkeypatch.setattr(firstlists, "_SECONDS", 0.01)
     monkeypatch.setattr(firstlists, "_MIN_SECONDS", 0.01)
-    sources = {"hangs": _source()}
-    first = FirstLists(sources)
+    first = FirstLists({"hangs": _source()}, SimpleNamespace(config=_config("hangs")))
     await _start(first)
     assert not first.were_complete
-    first.note("hangs")
+    first.adopt(_config())
     assert first.were_complete
     # A source that a later reload adds does not make the server unready again.
-    sources["later"] = _source()
-    first.note("hangs")
+    first.adopt(_config("later"))
     assert first.were_complete
 
 
 async def test_without_lists_nothing_is_waited_for() -> None:
-    first = FirstLists({})
+    first = FirstLists({}, SimpleNamespace(config=_config()))
     await _start(first)
     assert first.were_complete

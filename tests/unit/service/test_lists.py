@@ -14,8 +14,6 @@ from rrdns.features.domain_sources.fetcher import OnChange, Texts
 from rrdns.features.domain_sources.sql import SqlFetcher
 from rrdns.model.errors import ConflictingChangeError, NoListError, NotSavedError
 from rrdns.model.names import from_text
-from rrdns.service import first_fetch as firstlists
-from rrdns.service import lists
 from rrdns.service.service import Service
 from rrdns.store.lists import ListFiles
 
@@ -41,13 +39,6 @@ def _fill(directory: Path, names: Sequence[str]) -> None:
 
 def _has(service: Service, name: str) -> bool:
     return from_text(f"{name}.") in service.publisher.config.domains
-
-
-@pytest.fixture(autouse=True)
-def _patience(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Make startup wait long enough for a domain list, even on a busy machine."""
-    monkeypatch.setattr(lists, "_FIRST_SECONDS", 60.0)
-    monkeypatch.setattr(firstlists, "_SECONDS", 60.0)
 
 
 @pytest.fixture
@@ -236,9 +227,12 @@ async def test_api_domains_return_when_a_bad_reload_is_undone(stage: Stage) -> N
     zone = whole.replace("profiles:", "  one.test: {nameservers: {ns1: [192.0.2.1]}}\nprofiles:")
     async with stage.running(state_directory=str(directory)) as service:
         await service.domains.add(["one.test"], None)
+        stage.path.write_text(renamed)
+        (error,) = (await service.reload()).errors
+        assert "1 of the domains of api still use the profile default" in error
         for mistake in (renamed, zone, without_api):
             stage.path.write_text(mistake)
-            assert not (await service.reload()).refused
+            assert not (await service.reload(accept=mistake is renamed)).refused
             assert not _has(service, "one.test")
             stage.path.write_text(whole)
             assert not (await service.reload()).refused

@@ -7,14 +7,14 @@ from pathlib import Path
 
 import pytest
 
-from rrdns.config.lists.shrinking import Counts
+from rrdns.config.lists.outline import Outline
 from rrdns.features.whole_zones.files import read_whole_file
 from rrdns.model.names import from_text
 from rrdns.store.accepted import AcceptedFile
 from rrdns.store.lists import ListFiles
 
 HERE = "/etc/rrdns/rrdns.yaml"
-COUNTS = Counts(3, 2, 1)
+OUTLINE = Outline("digest", (b"\4test\0",), 2, 1)
 
 
 @pytest.fixture
@@ -28,7 +28,7 @@ def files(tmp_path: Path) -> list[str]:
 def test_files_come_back_with_their_times(tmp_path: Path, files: list[str]) -> None:
     archive = AcceptedFile(tmp_path)
     assert archive.load(HERE) is None
-    archive.save(HERE, files, lambda: True, COUNTS)
+    archive.save(HERE, files, lambda: True, OUTLINE)
     found = archive.load(HERE)
     assert found is not None
     assert found.files == {files[0]: (b"one", 7.0), files[1]: (b"two", 7.0)}
@@ -41,7 +41,7 @@ def test_files_come_back_with_their_times(tmp_path: Path, files: list[str]) -> N
 def test_a_file_that_cannot_be_read_holds_up_no_other(tmp_path: Path, files: list[str]) -> None:
     archive = AcceptedFile(tmp_path)
     missing = str(tmp_path / "shop.test.zone")
-    archive.save(HERE, [missing, *files], lambda: True, COUNTS)
+    archive.save(HERE, [missing, *files], lambda: True, OUTLINE)
     found = archive.load(HERE)
     assert found is not None
     assert list(found.files) == [missing, *files]
@@ -54,10 +54,10 @@ def test_a_file_that_cannot_be_read_holds_up_no_other(tmp_path: Path, files: lis
 
 def test_the_older_copies_of_broken_files_stay(tmp_path: Path, files: list[str]) -> None:
     archive = AcceptedFile(tmp_path)
-    archive.save(HERE, files[:1], lambda: True, COUNTS, broken=files)
+    archive.save(HERE, files[:1], lambda: True, OUTLINE, broken=files)
     for file in files:
         Path(file).write_text("broken")
-    archive.save(HERE, files, lambda: True, COUNTS, broken=files)
+    archive.save(HERE, files, lambda: True, OUTLINE, broken=files)
     found = archive.load(HERE, files[:1])
     assert found is not None
     assert found.files == {files[0]: (b"one", 7.0)}
@@ -70,7 +70,7 @@ def test_lists_that_are_kept_elsewhere_are_not_copied(tmp_path: Path, files: lis
     archive, lists = AcceptedFile(tmp_path), ListFiles(tmp_path)
     one, two = files
     lists.replace("one", [b"one.test\n"])
-    archive.save(HERE, files, lambda: True, COUNTS, {one: "one", two: "two"})
+    archive.save(HERE, files, lambda: True, OUTLINE, {one: "one", two: "two"})
     with zipfile.ZipFile(tmp_path / "accepted.zip") as kept:
         assert [name for name in kept.namelist() if kept.read(name) == b"one"] == []
     found = archive.load(HERE)
@@ -85,8 +85,8 @@ def test_lists_that_are_kept_elsewhere_are_not_copied(tmp_path: Path, files: lis
 
 def test_files_that_changed_meanwhile_replace_nothing(tmp_path: Path, files: list[str]) -> None:
     archive = AcceptedFile(tmp_path)
-    archive.save(HERE, files[:1], lambda: True, COUNTS)
-    archive.save(HERE, files, lambda: False, COUNTS)
+    archive.save(HERE, files[:1], lambda: True, OUTLINE)
+    archive.save(HERE, files, lambda: False, OUTLINE)
     found = archive.load(HERE)
     assert found is not None
     assert list(found.files) == files[:1]
@@ -98,7 +98,7 @@ def test_errors_are_logged_and_harmless(
 ) -> None:
     lost = AcceptedFile(tmp_path / "missing")
     with pytest.raises(FileNotFoundError):
-        lost.save(HERE, files, lambda: True, COUNTS)
+        lost.save(HERE, files, lambda: True, OUTLINE)
     archive = AcceptedFile(tmp_path)
     (tmp_path / "accepted.zip").write_bytes(b"no archive")
     assert archive.load(HERE) is None
@@ -108,12 +108,17 @@ def test_errors_are_logged_and_harmless(
     assert caplog.text.count("event=restore_failed") == 2
 
 
-def test_counts_are_there_without_the_archive(tmp_path: Path, files: list[str]) -> None:
+def test_the_outline_is_there_without_the_archive(tmp_path: Path, files: list[str]) -> None:
     archive = AcceptedFile(tmp_path)
-    assert archive.counts(HERE) is None
-    archive.save(HERE, files, lambda: True, COUNTS)
+    assert archive.outline(HERE) is None
+    archive.save(HERE, files, lambda: True, OUTLINE)
     (tmp_path / "accepted.zip").unlink()
-    assert archive.counts(HERE) == COUNTS
-    assert archive.counts("/elsewhere.yaml") is None
+    assert archive.outline(HERE) == OUTLINE
+    assert archive.outline("/elsewhere.yaml") is None
     (tmp_path / "accepted.json").write_text("[]")
-    assert archive.counts(HERE) is None
+    assert archive.outline(HERE) == Outline("")
+    earlier = (
+        f'{{"format": 1, "configuration": "{HERE}", "zones": 3, "whole_zones": 2, "domains": 1}}'
+    )
+    (tmp_path / "accepted.json").write_text(earlier)
+    assert archive.outline(HERE) == Outline("", (), 2, 1)

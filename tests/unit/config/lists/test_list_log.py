@@ -42,17 +42,18 @@ def test_a_text_has_the_whole_and_every_change(
         text += change_text(put, drop)
         model = {name: profile for name, profile in (model | put).items() if name not in drop}
     # A truncated last line, as left by a crash, must be ignored.
-    domains, lost = read_list(text + torn, PROFILES)
-    assert (dict(domains), lost) == (model, 0)
+    assert dict(read_list(text + torn, PROFILES)) == model
 
 
-def test_domains_whose_profile_is_gone_are_counted_and_left_out() -> None:
+def test_domains_whose_profile_is_gone_keep_its_name() -> None:
     one, two, three, _ = NAMES
     default, parked = PROFILES.values()
     text = b"".join(whole_text(DomainMap.of({one: default, two: parked})))
     text += change_text({three: parked, one: parked}, [])
-    domains, lost = read_list(text, {"default": default})
-    assert (dict(domains), lost) == ({}, 3)
+    domains = read_list(text, {"default": default})
+    assert dict(read_list(b"".join(whole_text(domains)), PROFILES)) == dict.fromkeys(
+        (one, two, three), parked
+    )
 
 
 def test_a_text_is_rewritten_when_changes_make_up_much_of_it() -> None:

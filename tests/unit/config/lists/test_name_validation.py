@@ -23,7 +23,7 @@ TAKEN = {ZONE: "is already configured as a zone"}
 def test_valid_names_count_and_invalid_ones_are_reported() -> None:
     texts = {None: b"one.test\n*.test\nzone.test\n", "parked": b"two.test\none.test\n"}
     domains, odd = read_texts(texts, PROFILES, "default", TAKEN)
-    assert domains == {ONE: DEFAULT, TWO: PARKED}
+    assert domains == {ONE: DEFAULT, TWO: PARKED, ZONE: DEFAULT}
     assert odd.count == 3
     assert odd.first[0].startswith("line 2: ")
     assert odd.first[1:] == [

@@ -7,7 +7,7 @@ from rrdns.config.lists.reserved_names import (
     MAX_DOMAIN_BYTES,
     hiding_names,
     refused_names,
-    taken_by,
+    reserved_by,
     taken_names,
 )
 from rrdns.model.names import ROOT, from_text
@@ -43,9 +43,10 @@ moved NS ns.elsewhere.test.
     }
 
 
-def test_active_zones_reserve_their_names_whether_packed_or_not() -> None:
+def test_hosted_zones_reserve_no_name_whether_packed_or_not() -> None:
     zones = ZoneMap({APEX: Zone(APEX, ZONES[APEX])}).changed({SHOP: Zone(SHOP, PLAIN, WHOLE)})
-    assert taken_by(zones) == taken_names(ZONES) | {SHOP: "is already configured as a zone"}
+    assert reserved_by(zones) == taken_names(ZONES)
+    assert reserved_by(dict(zones)) == taken_names(ZONES)
 
 
 def test_a_zone_for_the_root_takes_no_domain() -> None:

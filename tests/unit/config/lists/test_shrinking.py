@@ -1,16 +1,12 @@
 """Tests that a domain list is not applied if it has lost too many domains."""
 
-from dataclasses import replace
-from pathlib import Path
-
 import pytest
 from support.worlds.snapshots import contents
 
-from rrdns.config.files.loader import load
-from rrdns.config.lists.shrinking import Counts, HeldBackList, lost, why_held_back
+from rrdns.config.lists.shrinking import HeldBackList, why_held_back
 from rrdns.model.domains import NO_DOMAINS, DomainMap
 from rrdns.model.names import from_text
-from rrdns.model.zones import HostedZoneInfo, Profile, Zone
+from rrdns.model.zones import Profile
 
 PROFILE = Profile("default", contents("", "test."))
 
@@ -60,55 +56,6 @@ def test_nothing_can_be_lost_of_nothing() -> None:
 def test_the_last_good_list_stands_in() -> None:
     assert HeldBackList("", _domains(1, 2)).text() == b"customer1.test\ncustomer2.test\n"
     assert HeldBackList("", b"as it was\n").text() == b"as it was\n"
-    assert "domains.txt:1:1: held back: why, " in str(
-        HeldBackList("why", b"").problem("domains.txt")
-    )
-
-
-def test_zones_and_domains_that_vanish_from_a_configuration(tmp_path: Path) -> None:
-    path = tmp_path / "rrdns.yaml"
-    path.write_text(
-        "nodes: {server1: {primary: 192.0.2.11}}\n"
-        "zones: {example.com: {nameservers: {ns1.test: []}, hosts: {mx1: {role: primary}}}}\n"
-    )
-    empty = load(path).config
-    zones = {
-        apex: Zone(apex, contents("", "zone.test."))
-        for apex in (from_text(f"zone{number}.test.") for number in range(30))
-    }
-    full = replace(empty, zones=zones, domains=_domains(*range(30)))
-    assert lost(empty, full) == []
-    assert lost(full, full) == []
-    few = replace(full, zones=dict(list(zones.items())[:9]))
-    assert [each.message.partition(";")[0] for each in lost(full, few)] == [
-        "zones: 21 of 30 zones are gone"
-    ]
-    assert lost(full, replace(full, zones=dict(list(zones.items())[:10]))) == []
-    whole = HostedZoneInfo("default", "zone1.test.zone", {})
-    one = Zone(from_text("whole.test."), contents("", "whole.test."), whole)
-    with_whole = replace(full, zones={**zones, one.apex: one}, profiles={"default": PROFILE})
-    assert lost(with_whole, with_whole) == []
-    assert [each.message.partition(";")[0] for each in lost(with_whole, full)] == [
-        "zone_files: all hosted zones are gone"
-    ]
-    assert Counts.of(with_whole) == Counts(zones=31, whole_zones=1, domains=30)
-    none = replace(full, zones={}, domains={})
-    assert [each.message.partition(";")[0] for each in lost(full, none)] == [
-        "zones: 30 of 30 zones are gone",
-        "domains: all 30 domains are gone",
-    ]
-
-
-@pytest.mark.parametrize(
-    ("now", "may_have"),
-    [
-        (Counts(100, 1, 100), False),
-        (Counts(80, 1, 80), False),
-        (Counts(79, 1, 100), True),
-        (Counts(100, 1, 79), True),
-        (Counts(100, 0, 100), True),
-    ],
-)
-def test_counts_decide_whether_to_compare_in_detail(now: Counts, may_have: bool) -> None:
-    assert Counts(100, 1, 100).may_have_lost(now, 10) is may_have
-    assert not Counts(0, 0, 0).may_have_lost(now, 10)
+    text = str(HeldBackList("why", b"").problem("my list.txt", "/etc/my list.txt"))
+    assert text.startswith("/etc/my list.txt:1:1: held back: why, ")
+    assert text.endswith("rrdns domain accept 'my list.txt'")

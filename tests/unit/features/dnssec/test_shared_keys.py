@@ -11,7 +11,7 @@ from support.waiting import until
 from support.worlds.signing import make_key
 
 from rrdns.config.files.loader import load
-from rrdns.config.lists.shrinking import Counts
+from rrdns.config.lists.outline import Outline
 from rrdns.features.dnssec.first_keys import ForeignKeyError, first_keys
 from rrdns.features.dnssec.key_directory import KeyDirectory
 from rrdns.features.dnssec.signer import Signer
@@ -87,8 +87,8 @@ async def test_a_domain_takes_its_key_along(world: Stage) -> None:
 
 async def test_a_profile_that_got_another_name_before_a_start_has_its_key(world: Stage) -> None:
     key = tag(await world.start())
-    counts, path = Counts.of(world.publisher.config), str(world.path)
-    AcceptedFile(world.directory).save(path, [path], lambda: True, counts)
+    outline, path = Outline(""), str(world.path)
+    AcceptedFile(world.directory).save(path, [path], lambda: True, outline)
     world.write(profile="customers")
     assert tag(await world.start()) == key
 

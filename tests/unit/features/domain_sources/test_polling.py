@@ -9,7 +9,7 @@ from rrdns.features.domain_sources import polling as listsource
 from rrdns.features.domain_sources.config import ApiDomains
 from rrdns.features.domain_sources.fetcher import FailureReason, Fetcher, FetchError, Texts
 from rrdns.features.domain_sources.polling import ListSource
-from rrdns.model.sources import Source, SourceState
+from rrdns.model.sources import Source
 
 SOURCE = Source("list", "default", ApiDomains())
 
@@ -29,8 +29,9 @@ class _Fetcher(Fetcher):
         return {None: found}
 
 
-async def _take(_source: Source, texts: Texts) -> SourceState:
-    return SourceState(domains=texts[None].count(b"\n"))
+async def _take(_source: Source, texts: Texts) -> str:
+    """Hold every list back, with its text as the reason, so that the state shows what was taken."""
+    return texts[None].decode()
 
 
 async def _take_some(_source: Source, _texts: Texts) -> bool:
@@ -47,13 +48,13 @@ async def test_a_failure_is_reported_until_the_list_is_there_again(
     monkeypatch.setattr(listsource, "_PAUSE_SECONDS", 0.0)
     found = ListSource(SOURCE, 0.0, _take, _take_some)
     try:
-        await until(lambda: found.state.domains == 2, "the first list")
+        await until(lambda: found.state.held_back == "a\nb\n", "the first list")
         found.refresh()
         await until(lambda: found.state.trouble is not None, "a failure")
-        assert (found.state.domains, found.state.trouble) == (2, "no answer within 5 s")
+        assert (found.state.held_back, found.state.trouble) == ("a\nb\n", "no answer within 5 s")
         assert found.state.failures["timeout"] == 1
         found.refresh()
-        await until(lambda: found.state.domains == 1, "the next list")
+        await until(lambda: found.state.held_back == "a\n", "the next list")
         await until(lambda: found.state.trouble is None, "the end of the trouble")
     finally:
         found.close()
@@ -67,9 +68,8 @@ async def test_the_same_list_is_taken_once_for_each_configuration(
     taken: list[bytes] = []
     fetcher = _Fetcher(b"a\n", b"a\n", b"b\n", b"b\n")
 
-    async def take(_source: Source, texts: Texts) -> SourceState:
+    async def take(_source: Source, texts: Texts) -> None:
         taken.append(texts[None])
-        return SourceState(domains=len(taken))
 
     made: list[Source] = []
 
@@ -121,7 +121,7 @@ async def test_names_that_changed_are_fetched_alone_where_that_can_be(
     monkeypatch.setattr(listsource, "_MAX_NAMES", 3)
     found = ListSource(SOURCE, 0.0, _take, take_some)
     try:
-        await until(lambda: found.state.domains == 1, "the first list")
+        await until(lambda: found.state.held_back, "the first list")
         found.refresh("a")
         found.refresh("a", "b")
         await until(lambda: taken == [b"a,b"], "both names")

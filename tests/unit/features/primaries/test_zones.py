@@ -88,7 +88,9 @@ def test_transferred_zones_become_bytes_some_at_a_time(
 def test_a_refused_version_changes_nothing(config: Config) -> None:
     zones = PrimaryZones()
     refused: dict[Name, str] = {}
+    config = zones.completed(config)
     assert zones.changed(config, {CATALOG: VERSION}, refused) is config
+    assert config.unloaded == {feed.name for feed in config.intake.feeds}
     assert "not a version 2 catalog" in refused[CATALOG]
     assert zones.held == {}
 

@@ -1,0 +1,53 @@
+"""Summarizes a configuration, so that most starts need not load the last accepted one too."""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from hashlib import sha256
+
+from rrdns.config.lists.domain_set import CONFIGURATION
+from rrdns.config.lists.reserved_names import reserved_by
+from rrdns.config.lists.served import Served
+from rrdns.config.lists.shrinking import is_much
+from rrdns.model.names import Name
+from rrdns.model.zone_map import count_whole
+
+
+@dataclass(frozen=True, slots=True)
+class Outline:
+    """The parts of a configuration on which `losses` depends.
+
+    - `digest` covers all of them except the hosted zones' files.
+    - `apexes` are the zones, those from primaries excepted.
+    - `whole_zones` and `domains` are counts that release 0.5.1 needs after a downgrade.
+    """
+
+    digest: str
+    apexes: Sequence[Name] = ()
+    whole_zones: int = 0
+    domains: int = 0
+
+    @classmethod
+    def of(cls, files: Served, texts: Mapping[str, bytes]) -> "Outline":
+        """Summarize what a configuration's own files provide; `texts` are its domain files."""
+        config = files.config
+        parts = (
+            sorted(reserved_by(config.zones)),
+            sorted(config.profiles),
+            sorted(files.lists.get(CONFIGURATION, ())),
+            [*files.lists, *files.zone_files],
+            [(source.name, source.digest) for source in config.sources.others],
+            [(feed.name, feed.zones) for feed in config.intake.feeds],
+        )
+        digest = sha256(repr(parts).encode())
+        # The loader checks each domain file. Only the losses of several files can add up to more.
+        for name in sorted(texts) if len(texts) > 1 else ():
+            digest.update(texts[name])
+        zones = config.zones
+        return cls(digest.hexdigest(), tuple(zones), count_whole(zones), len(config.domains))
+
+    def may_have_lost(self, files: Served, texts: Mapping[str, bytes]) -> bool:
+        """Return whether `losses` could refuse to replace this configuration with `files`."""
+        now = Outline.of(files, texts)
+        gone = len(set(self.apexes).difference(now.apexes))
+        is_emptied = any(not state.domains for state in files.zone_files.values())
+        return self.digest != now.digest or is_much(gone, 0, 0) or bool(gone and is_emptied)

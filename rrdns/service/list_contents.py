@@ -1,0 +1,93 @@
+"""Finds the content of a configuration's API list and fetched lists, for a start or a reload."""
+
+import asyncio
+from contextlib import suppress
+from typing import NamedTuple
+
+from rrdns.config.lists.claims import Lists
+from rrdns.config.lists.list_log import has_many_changes, read_list
+from rrdns.config.lists.name_validation import read_texts
+from rrdns.config.lists.served import needs_fetch
+from rrdns.model.domains import NO_DOMAINS, DomainMap
+from rrdns.model.settings import Config
+from rrdns.model.sources import API, Source
+from rrdns.process.threads import in_background
+from rrdns.service.saved_lists import SavedLists
+
+# How long a reload waits for a new source's first list, so that its domains are served at once.
+_FIRST_SECONDS = 5.0
+
+
+class Content(NamedTuple):
+    """A source's last good list.
+
+    `is_unsaved` means that its file has to be written. `is_partial` marks the readable part of a
+    damaged file.
+    """
+
+    domains: DomainMap
+    is_unsaved: bool = False
+    is_partial: bool = False
+
+
+async def find_contents(
+    config: Config, before: Config, known: Lists, saved: SavedLists, *, may_fetch: bool
+) -> dict[str, Content]:
+    """Return the content of each source that has any: from memory, from disk, or by a fetch.
+
+    `known` has the contents in memory, under the names of the active configuration `before`.
+    """
+    sources = config.sources.others
+    if not sources:
+        return {}
+    from rrdns.features.domain_sources.config import former_lists
+
+    on_disk = await saved.digests(sources)
+    in_memory = {each.name: each.digest for each in before.sources.others if each.name in known}
+    former = former_lists({**on_disk, **in_memory}, sources)
+
+    async def find(source: Source) -> Content | None:
+        name = former.get(source.name)
+        if source.name == API:
+            return Content(known[API]) if API in known else await _api_list(config, saved)
+        found = None
+        if name is not None and name in known:
+            found = Content(known[name], is_unsaved=not before.sources.keep)
+        elif name is not None and (text := await saved.text(name, config)) is not None:
+            domains = await in_background(read_list, text, config.profiles)
+            found = Content(domains, has_many_changes(text))
+        if found is not None and (name != source.name or on_disk.get(name) != source.digest):
+            found = found._replace(is_unsaved=True)
+        old = None if found is None else found.domains
+        if may_fetch and await in_background(needs_fetch, old, before, config):
+            return await _fetch(source, config) or found
+        return found
+
+    contents = zip(sources, await asyncio.gather(*map(find, sources)), strict=True)
+    return {source.name: content for source, content in contents if content is not None}
+
+
+async def _api_list(config: Config, saved: SavedLists) -> Content:
+    # Without a file the list is empty. The attempt to read it starts the watch for a restored one.
+    text = await saved.text(API, config)
+    if text is None:
+        return Content(NO_DOMAINS)
+    domains = await in_background(read_list, text, config.profiles)
+    return Content(domains, has_many_changes(text), saved.is_api_unreadable)
+
+
+async def _fetch(source: Source, config: Config) -> Content | None:
+    from rrdns.features.domain_sources.fetcher import fetcher_for
+
+    # Ignore errors here: the source's ListSource retries the fetch and reports them.
+    with suppress(Exception):
+        fetcher = await in_background(fetcher_for, source)
+        if fetcher is not None:
+            async with asyncio.timeout(_FIRST_SECONDS):
+                texts = await fetcher.fetch() or {}
+            domains, odd = await in_background(
+                read_texts, texts, config.profiles, source.profile, {}
+            )
+            if domains or not odd.count:
+                return Content(domains, is_unsaved=True)
+    return None

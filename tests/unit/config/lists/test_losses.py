@@ -1,0 +1,119 @@
+"""Tests for which losses of zones and domains a configuration is refused."""
+
+from dataclasses import replace
+
+import pytest
+from support.worlds.served import OWN_ZONE, PROFILE, content, loaded, names, write_zones
+
+from rrdns.config.lists.losses import losses
+from rrdns.config.lists.served import decide
+from rrdns.features.whole_zones.replacing import with_zones
+
+MANY = {"names": names(1000, "other")}
+OLD_URL, NEW_URL = "https://panel.test/v1", "https://panel.test/v2"
+OLD, NEW = {"url": {"url": OLD_URL}}, {"url": {"url": NEW_URL}}
+
+
+@pytest.fixture
+def served(tmp_path):
+    def serve(*items, contents=None, **sections):
+        return decide(loaded(tmp_path, *items, **sections).from_files, contents or {})
+
+    return serve
+
+
+def _texts(before, after, accepted=()):
+    return [each.message.partition("; if that")[0] for each in losses(before, after, accepted)]
+
+
+def test_a_truncated_configuration(served):
+    def own(count):
+        return {zone: {"nameservers": {"ns1": "192.0.2.53"}} for zone in names(count, "zone")}
+
+    zones = {"example.com": OWN_ZONE} | own(29)
+    full = served({"names": names(30)}, zones=zones)
+    assert _texts(served(), full) == _texts(full, full) == []
+    assert (
+        _texts(full, served({"names": names(10)}, zones={"example.com": OWN_ZONE} | own(9))) == []
+    )
+    assert _texts(full, served({"names": names(9)}, zones={"example.com": OWN_ZONE} | own(8))) == [
+        "zones: 21 of 30 zones are gone",
+        "domains: 21 of 30 domains are gone",
+    ]
+
+
+@pytest.mark.parametrize(("count", "is_refused"), [(20, False), (21, True)])
+def test_a_removed_list_counts_beside_a_larger_one(served, count, is_refused):
+    before = served(MANY, OLD, contents={OLD_URL: content(names(count))})
+    expected = [f"domains: {count} of the {count} domains of {OLD_URL} are gone"]
+    assert _texts(before, served(MANY)) == expected * is_refused
+
+
+def test_a_new_address_must_work_however_short_the_list(served):
+    before = served(MANY, OLD, contents={OLD_URL: content(names(3))})
+    assert _texts(before, served(MANY, NEW)) == [
+        f"domains: 3 of the 3 domains of {OLD_URL} are gone, and {NEW_URL} gave no domains"
+    ]
+    assert _texts(before, served(MANY, NEW, contents={NEW_URL: content(names(2))})) == []
+    assert _texts(before, served(MANY, OLD, NEW, contents={OLD_URL: content(names(3))})) == []
+
+
+def test_a_renamed_profile_loses_no_domain_unasked(served):
+    items, contents = (MANY, {"api": True}), {"api": content(names(2), "premium")}
+    before = served(*items, contents=contents, profiles={"default": PROFILE, "premium": PROFILE})
+    after = served(*items, contents=contents, profiles={"default": PROFILE, "gold": PROFILE})
+    (text,) = _texts(before, after)
+    assert text.startswith("profiles: 2 of the domains of api still use the profile premium")
+
+
+def test_accepting_a_file_accepts_nothing_else(served, tmp_path):
+    (tmp_path / "list").write_text("\n".join(names(60)))
+    before = served({"file": "list"}, {"names": names(30, "own")})
+    (tmp_path / "list").write_text("\n".join(names(5)))
+    assert _texts(before, served({"file": "list"}, {"names": names(30, "own")}), ["list"]) == []
+    assert _texts(before, served({"file": "list"}), ["list"]) == [
+        "domains: 30 of 90 domains are gone"
+    ]
+
+
+@pytest.mark.parametrize(
+    ("had", "has", "pattern", "expected"),
+    [
+        (3, 1, "few/*", []),
+        (3, 0, "few/*", ["zones: 3 of the 3 hosted zones of few/* are gone"]),
+        (22, 1, "few/*", ["zones: 21 of the 22 hosted zones of few/* are gone"]),
+        (3, 3, None, []),
+        (
+            3,
+            3,
+            "typo/*",
+            ["zones: 3 of the 3 hosted zones of few/* are gone, and typo/* gave no domains"],
+        ),
+    ],
+)
+def test_each_directory_of_zones_counts_by_itself(served, tmp_path, had, has, pattern, expected):
+    write_zones(tmp_path / "many", names(220, "shop"))
+    write_zones(tmp_path / "few", names(had))
+    before = served({"zone_files": "many/*"}, {"zone_files": "few/*"})
+    write_zones(tmp_path / "few", names(has))
+    after = served({"zone_files": "many/*"}, *[{"zone_files": pattern}] * bool(pattern))
+    assert _texts(before, after) == expected
+
+
+def test_the_last_hosted_zone_and_a_catalog_under_a_new_name(served, tmp_path):
+    write_zones(tmp_path / "zones", names(2))
+    files = {"zone_files": "zones/*"}
+    assert _texts(served(files), served()) == ["zone_files: all hosted zones are gone"]
+    old, new = (
+        {"catalog": name, "primaries": [{"address": "192.0.2.5"}]}
+        for name in ("a.panel", "b.panel")
+    )
+    write_zones(tmp_path / "member", ["member.test"])
+    (_, zone) = served({"zone_files": "member/*"}).config.zones.values()
+    member = replace(zone, whole=replace(zone.whole, file="a.panel"))
+    before, after = served(files, old), served(files, new)
+    before = replace(before, config=with_zones(before.config, {member.apex: member}))
+    after = replace(after, config=replace(after.config, unloaded=frozenset(["b.panel"])))
+    assert _texts(before, after) == [
+        "zones: 1 of the 1 hosted zones of a.panel are gone, and b.panel gave no domains"
+    ]
