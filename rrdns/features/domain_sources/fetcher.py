@@ -6,6 +6,7 @@ run in their own threads, so a database that hangs delays only its own list.
 """
 
 import asyncio
+import re
 import threading
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Mapping, Sequence
@@ -28,6 +29,8 @@ Texts: TypeAlias = Mapping[str | None, bytes]
 # The size limit of a list: about six million domains. Two such lists must fit into memory.
 MAX_BYTES = 128 * 1024 * 1024
 _HEAD_BYTES = 1 << 14
+# A line with an HTML or XML tag outside a comment.
+_TAG = re.compile(rb"^[^#\n]*<[!?/]?[a-zA-Z]+[\s/>]", re.MULTILINE)
 # The length limit of an error message, which may quote a database, a web server or a command.
 _TEXT_CHARACTERS = 1000
 
@@ -138,11 +141,15 @@ def fetcher_for(source: Source) -> Fetcher | None:
 def check_text(text: bytes) -> None:
     """Raise FetchError if a response or command output is no domain list, like a login page."""
     head = text[:_HEAD_BYTES]
-    if any(piece.names for piece in parse_domain_file(head)):
-        return
-    kind = what_else(text)
-    if kind is not None:
+    pieces = list(parse_domain_file(head))
+    names = sum(len(piece.names) for piece in pieces)
+    if not names and (kind := what_else(text)) is not None:
         raise FetchError(FailureReason.INVALID, kind)
+    # A web page may have a host name on a line of its own, and a list may have a few tags, such as
+    # those of a PHP notice.
+    if sum(len(piece.errors) for piece in pieces) >= names and _TAG.search(head):
+        message = "this is HTML or XML, such as a login page, but a list needs one domain per line"
+        raise FetchError(FailureReason.INVALID, message)
 
 
 def read_secret(path: str) -> str:

@@ -9,6 +9,8 @@ from collections.abc import Iterator, Mapping
 from contextlib import contextmanager, suppress
 from functools import partial
 from hashlib import sha256
+from itertools import repeat
+from types import MappingProxyType
 from typing import TYPE_CHECKING, Annotated, Any, ClassVar, NamedTuple, Self
 from urllib.parse import unquote, urljoin
 
@@ -48,6 +50,10 @@ _TIMEOUT_SECONDS = 60.0
 _ALL_SECONDS = 600.0
 _MAX_PAGES = 10_000
 _MAX_READINGS = 4
+# A 304 does not show that a list has grown a second page, unless it repeats the Link header. So
+# only this many conditional requests follow a full one; more if the list is too long for one page.
+_CONDITIONAL_REQUESTS, _CONDITIONAL_REQUESTS_IF_LONG = 1, 9
+_LONGEST_PAGE_LINES = 10_000
 # Statuses of a complete response. A proxy that transformed the response sends 203.
 _WHOLE = (200, 203)
 # A generous header limit: control panels and proxies send long policies and cookies.
@@ -98,11 +104,16 @@ class WebPage(Kind):
 
 
 class _Page(NamedTuple):
-    """One page of a list: its domains as lines, its item count and its pagination data."""
+    """One page of a list.
+
+    - `lines`: its domains, one on each line.
+    - `conditions`: the request headers that ask whether this page has changed.
+    """
 
     lines: bytes
     items: int
     next: PageInfo
+    conditions: Mapping[str, str] = MappingProxyType({})
 
 
 class WebFetcher(Fetcher):
@@ -113,7 +124,8 @@ class WebFetcher(Fetcher):
         self._page = page
         scheme, self._user, place = urls.parts(page.url)
         self._url = f"{scheme}://{place}"
-        self._validators: dict[str, str] = {}
+        # The headers for the coming conditional requests, one item for each request.
+        self._conditions: Iterator[Mapping[str, str]] = iter(())
         # The digest of the last list that came in several pages.
         self._settled = b""
 
@@ -132,33 +144,40 @@ class WebFetcher(Fetcher):
                     max_field_size=_HEADER_BYTES,
                 ) as session,
             ):
-                pages = await self._pages(session)
+                pages = await self._pages(session, next(self._conditions, {}))
                 if len(pages) > 1:
-                    return {None: await self._settle(session, b"\n".join(pages))}
-        return {None: pages[0]} if pages else None
+                    # The validators of one page say nothing about the others.
+                    self._conditions = iter(())
+                    return {None: await self._settle(session, pages)}
+        if not pages:
+            return None
+        is_long = pages[0].lines.count(b"\n") > _LONGEST_PAGE_LINES
+        requests = _CONDITIONAL_REQUESTS_IF_LONG if is_long else _CONDITIONAL_REQUESTS
+        self._conditions = repeat(pages[0].conditions, requests)
+        return {None: pages[0].lines}
 
-    async def _settle(self, session: "ClientSession", lines: bytes) -> bytes:
+    async def _settle(self, session: "ClientSession", pages: list[_Page]) -> bytes:
         """Reread a paginated list until two consecutive reads agree.
 
         The previous fetch counts as a read. Removing a domain during a read shifts later domains to
         other pages, so a single read could miss one.
         """
-        self._validators = {}
         for _ in range(_MAX_READINGS):
+            lines = b"\n".join(page.lines for page in pages)
             digest = sha256(lines).digest()
             if digest == self._settled:
                 return lines
             self._settled = digest
-            lines = b"\n".join(await self._pages(session))
+            pages = await self._pages(session, {})
         raise FetchError(FailureReason.INVALID, "the list kept changing while its pages were read")
 
-    async def _pages(self, session: "ClientSession") -> list[bytes]:
-        """Return the domains of each page; empty if the first page has not changed."""
+    async def _pages(self, session: "ClientSession", conditions: Mapping[str, str]) -> list[_Page]:
+        """Return all pages; none if `conditions` show that the only page has not changed."""
         url, seen, pages = self._url, set[str](), list[_Page]()
         size_bytes = 0
         while url not in seen:
             seen.add(url)
-            fetched = await self._request(session, url, {} if pages else self._validators)
+            fetched = await self._request(session, url, {} if pages else conditions)
             if fetched is None:
                 return []
             pages.append(fetched)
@@ -180,24 +199,24 @@ class WebFetcher(Fetcher):
                     FailureReason.INVALID, f"the list has more than {_MAX_PAGES} pages"
                 )
         _check_whole(pages)
-        return [page.lines for page in pages]
+        return pages
 
     async def _request(
-        self, session: "ClientSession", url: str, conditions: dict[str, str]
+        self, session: "ClientSession", url: str, conditions: Mapping[str, str]
     ) -> _Page | None:
         from rrdns.features.domain_sources.http_client import request_options
 
         options = request_options(url, await trust(url))
         async with session.get(headers=conditions, **options) as response:
+            link = next_link(", ".join(response.headers.getall("Link", ())))
             if response.status == 304 and conditions:
-                return None
+                return None if link is None else await self._request(session, url, {})
             if response.status not in _WHOLE:
                 raise self._refused(response)
             body = await read_body(response)
-            self._validators = validators(response.headers)
-            link = next_link(", ".join(response.headers.getall("Link", ())))
         read = partial(self._read, body, response.charset, response.headers)
         page = await in_thread(read, _TIMEOUT_SECONDS)
+        page = page._replace(conditions=validators(response.headers))
         return page if link is None else page._replace(next=PageInfo(link))
 
     def _refused(self, response: "ClientResponse") -> FetchError:

@@ -170,6 +170,40 @@ async def test_all_pages_of_a_list_are_read() -> None:
                 assert texts[None].decode().split() == NAMES
 
 
+@pytest.mark.parametrize(("at_first", "repeats_link"), [(20, True), (20, False), (21, False)])
+async def test_an_unchanged_first_page_does_not_hide_the_second(at_first, repeats_link) -> None:
+    names = NAMES[:at_first]
+
+    async def handler(request: web.BaseRequest) -> web.StreamResponse:
+        if request.query:
+            return web.Response(text="\n".join(names[20:]), headers={"ETag": '"1"'})
+        link = {"Link": '<?page=2>; rel="next"'} if names[20:] else {}
+        if request.headers.get("If-None-Match") == '"1"':
+            return web.Response(status=304, headers=link if repeats_link else {})
+        return web.Response(text="\n".join(names[:20]), headers={"ETag": '"1"', **link})
+
+    async with _serving(handler) as url:
+        fetcher = _page(url)
+        await fetcher.fetch()
+        names.append("new.test")
+        if at_first == 20 and not repeats_link:
+            assert await fetcher.fetch() is None
+        assert (await fetcher.fetch())[None].decode().split() == names
+
+
+async def test_a_web_page_with_a_host_name_on_its_own_line_is_no_list() -> None:
+    texts = ["<!DOCTYPE html>\n<h1>\npanel.example.com\n</h1>\n"]
+
+    async def handler(_: web.BaseRequest) -> web.StreamResponse:
+        return web.Response(text=texts[-1])
+
+    async with _serving(handler) as url:
+        with pytest.raises(FetchError, match="this is HTML"):
+            await _page(url).fetch()
+        texts.append("<br />\n<b>Notice</b>: Undefined index\n" + "\n".join(NAMES))
+        assert await _page(url).fetch() == {None: texts[-1].encode()}
+
+
 async def test_the_size_limit_applies_to_all_pages_together(monkeypatch) -> None:
     requests = []
 
