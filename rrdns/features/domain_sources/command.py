@@ -4,10 +4,11 @@ import asyncio
 import errno
 import os
 import signal
-from asyncio.subprocess import DEVNULL, PIPE, Process
+from asyncio.subprocess import DEVNULL
 from collections.abc import Sequence
 from contextlib import suppress
 from functools import partial
+from io import BytesIO
 from pathlib import Path
 from typing import ClassVar, Self
 
@@ -26,7 +27,10 @@ from rrdns.features.domain_sources.fetcher import (
 from rrdns.model.texts import in_utf_8
 from rrdns.process.programs import how_ended, why_not_started
 
-_PIECE_BYTES = 1 << 16
+_STDOUT = 1
+_STDERR_BYTES = 1 << 16
+# How long to wait for a killed command. One that hangs on a disk, or runs as root, does not die.
+_KILL_SECONDS = 2.0
 _SHOWN_CHARACTERS = 200
 
 
@@ -80,25 +84,26 @@ class CommandFetcher(Fetcher):
         run, timeout = self._command.run, self._command.timeout
         try:
             # Start a new session, so that the command's children can be killed with it.
-            process = await asyncio.create_subprocess_exec(
-                *run, stdin=DEVNULL, stdout=PIPE, stderr=PIPE, start_new_session=True
+            transport, output = await asyncio.get_running_loop().subprocess_exec(
+                _Output, *run, stdin=DEVNULL, start_new_session=True
             )
         except (OSError, ValueError) as error:
             reason = await in_thread(partial(_why_not, run, error), timeout)
             raise FetchError(FailureReason.LOCAL, f"cannot run {run[0]}: {reason}") from None
         try:
             async with asyncio.timeout(timeout):
-                printed, stderr_tail = await asyncio.gather(
-                    _read(process.stdout), _read(process.stderr, keep_all=False)
-                )
-                code = await process.wait()
+                await output.ended.wait()
         except TimeoutError:
             raise FetchError(FailureReason.TIMEOUT, f"not done within {timeout:g} s") from None
         finally:
-            await _end(process)
-        last = (
-            stderr_tail.decode("utf-8", "replace").strip().rpartition("\n")[2][:_SHOWN_CHARACTERS]
-        )
+            await _end(transport, output)
+        if output.is_too_long:
+            raise FetchError(
+                FailureReason.INVALID, f"the command printed more than {MAX_BYTES} bytes"
+            )
+        printed, code = output.stdout.getvalue(), transport.get_returncode()
+        errors = output.stderr.decode("utf-8", "replace")
+        last = errors.strip().rpartition("\n")[2][:_SHOWN_CHARACTERS]
         if code:
             why = f"it {how_ended(code)}" + (f": {last}" if last else "")
             raise FetchError(FailureReason.REFUSED, why)
@@ -125,22 +130,55 @@ def _why_not(run: Sequence[str], error: Exception) -> str:
     return reason
 
 
-async def _read(stream: asyncio.StreamReader | None, *, keep_all: bool = True) -> bytes:
-    """Read a stream to its end; without `keep_all`, keep only the last 64 KiB."""
-    content = bytearray()
-    while stream is not None and (piece := await stream.read(_PIECE_BYTES)):
-        content += piece
-        if not keep_all:
-            del content[:-_PIECE_BYTES]
-        if len(content) > MAX_BYTES:
-            raise FetchError(
-                FailureReason.INVALID, f"the command printed more than {MAX_BYTES} bytes"
-            )
-    return bytes(content)
+class _Output(asyncio.SubprocessProtocol):
+    """Collects a command's output, and the end of its error output.
+
+    `ended` is set when the command has exited and its pipes are closed, or its output is too long.
+    asyncio's `Process` does not fit here: even after a kill, its `wait` waits for the pipes.
+    """
+
+    def __init__(self) -> None:
+        self.stdout, self.stderr = BytesIO(), b""
+        self.exited, self.ended = asyncio.Event(), asyncio.Event()
+
+    @property
+    def is_too_long(self) -> bool:
+        return self.stdout.tell() > MAX_BYTES
+
+    def pipe_data_received(self, fd: int, data: bytes) -> None:
+        if fd != _STDOUT:
+            self.stderr = (self.stderr + data)[-_STDERR_BYTES:]
+        elif not self.is_too_long:
+            self.stdout.write(data)
+        if self.is_too_long:
+            self.ended.set()
+
+    def process_exited(self) -> None:
+        self.exited.set()
+
+    def connection_lost(self, _error: Exception | None) -> None:
+        self.ended.set()
 
 
-async def _end(process: Process) -> None:
-    # Kill the whole process group: children may still be running after the command has exited.
-    with suppress(ProcessLookupError, PermissionError):
-        os.killpg(process.pid, signal.SIGKILL)
-    await process.wait()
+async def _end(transport: asyncio.SubprocessTransport, output: _Output) -> None:
+    """Kill what is left of a command, and close its pipes."""
+    try:
+        # Kill the whole process group: children may still be running after the command has exited.
+        with suppress(ProcessLookupError, PermissionError):
+            os.killpg(transport.get_pid(), signal.SIGKILL)
+        if output.is_too_long or not output.ended.is_set():
+            _kill_session(transport.get_pid())
+        with suppress(TimeoutError):
+            async with asyncio.timeout(_KILL_SECONDS):
+                await output.exited.wait()
+    finally:
+        with suppress(PermissionError):
+            transport.close()
+
+
+def _kill_session(session: int) -> None:
+    """Kill all processes of a session; timeout(1), for one, starts a process group of its own."""
+    for path in Path("/proc").glob("[0-9]*"):
+        with suppress(OSError):
+            if os.getsid(int(path.name)) == session:
+                os.kill(int(path.name), signal.SIGKILL)

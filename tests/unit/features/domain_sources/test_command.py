@@ -54,10 +54,12 @@ async def test_a_script_that_cannot_be_started(tmp_path: Path) -> None:
         await _fetch(str(tmp_path / "list"))
 
 
-async def test_one_that_hangs_is_ended_with_all_that_it_started(tmp_path: Path) -> None:
+# timeout(1) starts a process group of its own.
+@pytest.mark.parametrize("child", ["sleep 600", "timeout 600 sleep 600"])
+async def test_one_that_hangs_is_ended_with_all_that_it_started(tmp_path: Path, child) -> None:
     pid = tmp_path / "pid"
     # More output than a pipe holds: when it is written, the time limit has begun.
-    script = f"head -c 1000000 /dev/zero; sleep 600 & echo $! > {pid}; wait"
+    script = f"head -c 1000000 /dev/zero; {child} & echo $! > {pid}; wait"
     fetching = asyncio.create_task(_fetch("sh", "-c", script, timeout=500))
     await until(lambda: pid.exists() and pid.read_text(), "the start of the program")
     await fast_forward(500)
@@ -81,6 +83,14 @@ async def test_too_much_output(monkeypatch: pytest.MonkeyPatch) -> None:
     script = "import sys; print('x' * 2000); sys.stdout.flush(); input()"
     with pytest.raises(FetchError, match="more than 1000 bytes"):
         await _fetch(sys.executable, "-c", script)
+
+
+async def test_a_command_that_prints_without_end(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(module, "MAX_BYTES", 1000)
+    fetching = asyncio.create_task(_fetch("yes", "one.test", timeout=500))
+    await until(fetching.done, "the end of the command")
+    with pytest.raises(FetchError, match="more than 1000 bytes"):
+        await fetching
 
 
 async def test_much_on_stderr_does_not_stop_it() -> None:
