@@ -64,19 +64,27 @@ def read_domains(
 ) -> tuple[dict[Name, str | None], tuple[Problem, ...]]:
     """Read lines of ``DOMAIN`` or ``DOMAIN PROFILE``; return each domain's profile name.
 
-    In tabular input such as CSV, the first column is the domain. The second is used only if it
-    names one of `profiles`.
+    In tabular input such as CSV, the first column is the domain. The second has the profiles
+    if any of its cells names one of `profiles`, or reads "profile"; otherwise it is ignored. A
+    domain with an unknown profile is left out, because another profile's records would not fit it.
     """
     domains: dict[Name, str | None] = {}
     # Some programs end lines with CR CR LF, which must count as one line break.
     problems, text = [], in_utf_8(data).replace(b"\r\r\n", b"\n")
     rows = text.splitlines()
-    for piece in parse_domain_file(text):
+    pieces = list(parse_domain_file(text))
+    longer_rows = {
+        number: without_comment(rows[number - 1]).decode("utf-8", "surrogateescape")
+        for piece in pieces
+        for number, _ in piece.errors
+    }
+    second_column = {cell for row in longer_rows.values() for cell in _cells(row)[1:2]}
+    has_profiles = any(cell in profiles or cell.lower() == "profile" for cell in second_column)
+    for piece in pieces:
         domains.update(dict.fromkeys(piece.names))
         for number, _ in piece.errors:
-            row = without_comment(rows[number - 1]).decode("utf-8", "surrogateescape")
             try:
-                domain, profile = _of_row(row, profiles)
+                domain, profile = _of_row(longer_rows[number], profiles, has_profiles=has_profiles)
                 domains[domain] = profile
             except ValueError as error:
                 problems.append(Problem(file, number, 1, "", str(error)))
@@ -92,15 +100,23 @@ def read_domains(
     return domains, tuple(problems)
 
 
-def _of_row(row: str, profiles: Collection[str]) -> tuple[Name, str | None]:
+def _cells(row: str) -> list[str]:
+    return [cell.strip(_AROUND) for cell in _CELL_END.split(row)]
+
+
+def _of_row(row: str, profiles: Collection[str], *, has_profiles: bool) -> tuple[Name, str | None]:
     """Return the domain at the beginning of a row, and its profile's name; raises ValueError."""
-    domain, *cells = (cell.strip(_AROUND) for cell in _CELL_END.split(row))
+    domain, *cells = _cells(row)
     if cells:
-        return _domain(domain), cells[0] if cells[0] in profiles else None
-    domain, *words = domain.split() or [""]
+        # A colon separates a domain from its owner or its transport in the files of other programs.
+        is_map = row.partition(":")[0].strip(_AROUND) == domain
+        is_profile = cells[0] in profiles or (has_profiles and not is_map)
+        words = cells[:1] if is_profile else []
+    else:
+        domain, *words = domain.split() or [""]
     if len(words) > 1:
         raise ValueError("write one domain per line, optionally followed by its profile")
-    profile = next(filter(_may_be_profile, words), None)
+    profile = next((word for word in words if word in profiles or _may_be_profile(word)), None)
     if profile not in (None, *profiles):
         choices = ", ".join(profiles) or "none"
         raise ValueError(f"there is no profile {profile!r}; there are: {choices}")

@@ -7,6 +7,7 @@ from typing import Final
 from rrdns.config.report import Report
 from rrdns.config.schema import ProfileModel
 from rrdns.config.zones import BuiltContents
+from rrdns.features.audit.model import AUDIT
 from rrdns.features.mta_sts.model import ANNOUNCEMENT, HOST, OWNERS, POLICIES, MtaSts
 from rrdns.features.whole_zones.schema import MX_OF_APEX, RECORDS
 from rrdns.model.names import ROOT, Name, Prefix, from_text, is_below, suffix_offsets, to_text
@@ -113,7 +114,16 @@ def _checked(zones: Mapping[Name, BuiltContents]) -> set[Name]:
 
 
 def lost_names(old: Config, new: Config) -> Iterator[str]:
-    """Yield a warning for each MTA-STS policy whose CNAME targets are removed by a reload."""
+    """Yield a warning for each MTA-STS policy whose CNAME targets are removed by a reload.
+
+    Also warn of a removed profile that `audit.file` may still name.
+    """
+    gone = ", ".join(name for name in old.profiles if name not in new.profiles)
+    if gone and POLICIES.of(new) and (file := AUDIT.of(new).domains_file) is not None:
+        yield (
+            f"audit.file: warning: make sure that {file} no longer names a removed profile"
+            f" ({gone}). Such a domain gets no MTA-STS policy, or that of the default profile"
+        )
     for profile, policy in POLICIES.of(old).items():
         lost = [to_text(name) for name in policy.published if not _has_records(new, name)]
         # No warning for mode none, which is the proper way to withdraw a policy (RFC 8461, section

@@ -1,11 +1,13 @@
 """Serves MTA-STS policies (RFC 8461) over HTTP, behind a reverse proxy that terminates TLS."""
 
 import asyncio
+import logging
 from collections.abc import Callable, Mapping
 from contextlib import suppress
 from pathlib import Path
 
 from rrdns.config.files.reading import read_bytes
+from rrdns.config.lists.domains import MAX_REPORTED
 from rrdns.features.audit.model import AUDIT
 from rrdns.features.mta_sts.model import HOST, PATH, POLICIES, MtaSts
 from rrdns.model.default_profile import default_profile
@@ -16,6 +18,8 @@ from rrdns.process.threads import run_in_thread
 from rrdns.web.backend import Site
 from rrdns.web.replies import Reply, text_reply
 from rrdns.web.routes import Request, Routes
+
+_log = logging.getLogger("rrdns.audit")
 
 ASK_PATH = "/api/v1/mta-sts/ask"
 _PATIENCE_SECONDS = 5.0
@@ -64,8 +68,10 @@ class _Policies:
             about = file.stat()
             stamp = file, about.st_ino, about.st_size, about.st_mtime_ns, tuple(config.profiles)
             if stamp != self._stamp:
-                self._listed = read_domains(read_bytes(file), str(file), config.profiles)[0]
+                self._listed, problems = read_domains(read_bytes(file), str(file), config.profiles)
                 self._stamp = stamp
+                for problem in problems[:MAX_REPORTED]:
+                    _log.warning("event=audit_file %s", problem)
 
 
 def _names_an_mx(policy: MtaSts, config: Config, domain: Name) -> bool:

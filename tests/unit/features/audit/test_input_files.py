@@ -55,12 +55,12 @@ def test_a_list_may_have_domains_alone():
     "text",
     [
         "customer.test;Example GmbH\r\nbücher.test;parked\r\n",
-        '"customer.test","Example, Inc."\n"bücher.test","parked"\n',
+        '"customer.test","","Example, Inc."\n"bücher.test","parked"\n',
         "customer.test\t\nbücher.test\tparked",
-        f"customer.test;{2000 * 'x'}\r\r\nbücher.test;parked\r\r\n",
+        f"customer.test;;{2000 * 'x'}\r\r\nbücher.test;parked\r\r\n",
         "'customer.test'\n'bücher.test' parked\n",
         "customer.test: joe\nbücher.test: parked\n",
-        "customer.test|t\nbücher.test|parked\n",
+        "customer.test||t\nbücher.test|parked\n",
         "customer.test OK\nbücher.test parked\n",
         "customer.test smtp:[192.0.2.1]\nbücher.test parked\n",
     ],
@@ -68,6 +68,18 @@ def test_a_list_may_have_domains_alone():
 def test_the_first_column_of_a_table_has_the_domains(text):
     for encoding in ("utf-8", "utf-8-sig", "utf-16"):
         assert _read(text, encoding) == ({CUSTOMER: None, OTHER: "parked"}, [])
+
+
+@pytest.mark.parametrize("first", ["bücher.test,parked", "Domain;Profile"])
+def test_an_unknown_name_in_a_column_of_profiles_is_reported(first):
+    found, told = _read(f"{first}\ncustomer.test,premium\n")
+    assert CUSTOMER not in found
+    assert told[-1] == "2: there is no profile 'premium'; there are: default, parked"
+
+
+def test_a_second_column_without_any_profile_is_ignored():
+    text = '"customer.test","Example, Inc."\nbücher.test|t\n'
+    assert _read(text) == ({CUSTOMER: None, OTHER: None}, [])
 
 
 def test_a_heading_is_reported_and_the_rest_is_read():

@@ -188,3 +188,12 @@ def test_a_policy_ends_quietly_only_after_the_mode_none():
     without = DELEGATED.replace("    mta_sts: {mode: enforce}\n", "")
     assert len(warnings(DELEGATED, without)) == 1
     assert warnings(DELEGATED.replace("enforce", "none"), without) == []
+
+
+def test_a_removed_profile_may_still_be_named_in_the_list_of_customers():
+    text = configuration() + "audit: {file: customers.csv}\n"
+    files = {"customers.csv": "a.test,Default\n"}
+    old, new = configure(text, files), configure(text.replace("Default", "gold"), files)
+    warning = "customers.csv no longer names a removed profile (Default)"
+    assert warning in lost_mta_sts_names(old, new)[0]
+    assert lost_mta_sts_names(old, old) == []

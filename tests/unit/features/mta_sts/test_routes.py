@@ -118,3 +118,15 @@ async def test_a_disk_that_hangs_holds_up_no_request(backend, monkeypatch):
             async with client.get(url) as reply:
                 assert reply.status == status
         goes_on.set()
+
+
+async def test_a_customer_with_an_unknown_profile_gets_no_policy(backend, caplog):
+    path = Path(AUDIT.of(backend.now.config).domains_file)
+    path.write_text("another.test,second\nelsewhere.test,renamed\n")
+    host = {"Host": "mta-sts.elsewhere.test"}
+    async with (
+        tcp_client(backend) as client,
+        client.get("/.well-known/mta-sts.txt", headers=host) as reply,
+    ):
+        assert reply.status == 404
+    assert "customers.txt:2:1: there is no profile 'renamed'" in caplog.text
