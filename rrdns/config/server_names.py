@@ -2,7 +2,7 @@
 
 The health check's main connection sends the first host's name as TLS server name (SNI). With
 `verify`, the certificate is also checked for the other hosts, including hosts that return the
-address only as a `fallback`.
+address only as a `fallback`. It is compared with the TLSA records of all these hosts.
 """
 
 from collections.abc import Mapping, Sequence
@@ -30,7 +30,7 @@ def name_targets(
                 # A host uses its fallback only for the address families (IPv4, IPv6) that the host
                 # itself has.
                 if target in users and host.considered(target.family):
-                    users[target].setdefault(_text(host.name), ())
+                    users[target].setdefault(_text(host.name), host.tlsa)
     named = {target: _named_target(target, names) for target, names in users.items()}
     if not named:
         return tuple(nodes), dict(zones)

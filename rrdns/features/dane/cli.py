@@ -13,14 +13,17 @@ from rrdns.cli import client
 from rrdns.cli.options import config_option, json_option, print_json
 from rrdns.config.files.loader import load
 from rrdns.features.dane.matching import fitting
+from rrdns.features.dane.members import hosts_with_tlsa
 from rrdns.model.errors import RrdnsError
 from rrdns.model.hosts import Host, Member, tlsa_text
 from rrdns.model.names import to_text
-from rrdns.model.targets import Check, ProbeResult
+from rrdns.model.targets import Check, Family, ProbeResult
 from rrdns.prober.helo_name import full_host_name
 from rrdns.prober.probe import probe
 
 EXIT_MISMATCH = 1
+# Enough of a record's text to find it among the others.
+_SHORT_CHARACTERS = 18
 
 
 # Maps (host, record text) to the seconds since that TLSA record was first served.
@@ -57,15 +60,19 @@ def tlsa(path: str, host: str | None, as_json: bool) -> None:
     """
     config = load(path, tolerant=True).config
     wanted = None if host is None else host.lower().removesuffix(".") + "."
-    hosts = [each for each in config.hosts() if each.tlsa and wanted in (None, to_text(each.name))]
+    hosts = [
+        (each, members)
+        for each, members in hosts_with_tlsa(config)
+        if wanted in (None, to_text(each.name))
+    ]
     if not hosts:
         if host is None:
             raise RrdnsError("no host has `tlsa` records in the configuration")
         raise RrdnsError(f"the host {host} has no `tlsa` records in the configuration")
     ages = _ages(path)
     failed, entries = False, []
-    for each in hosts:
-        probed = asyncio.run(_probe_all(each))
+    for each, members in hosts:
+        probed = asyncio.run(_probe_all(each, members))
         if as_json:
             entries.append(_host_entry(each, probed, ages))
         else:
@@ -87,9 +94,9 @@ def _ages(path: str) -> Ages:
     return {(each["host"], each["record"]): now - each["since"] for each in records}
 
 
-async def _probe_all(host: Host) -> list[AddressResult]:
+async def _probe_all(host: Host, members: list[Member]) -> list[AddressResult]:
     helo = await asyncio.to_thread(full_host_name)
-    return await asyncio.gather(*(_probe(host, member, helo) for member in host.members))
+    return await asyncio.gather(*(_probe(host, member, helo) for member in members))
 
 
 async def _probe(host: Host, member: Member, helo: str | None) -> AddressResult:
@@ -123,26 +130,61 @@ def _host_entry(host: Host, probed: list[AddressResult], ages: Ages) -> dict[str
 
 
 def _lines(host: Host, results: list[AddressResult], ages: Ages) -> Iterator[str]:
-    name, unused = to_text(host.name), []
-    yield name
+    yield to_text(host.name)
     for record in host.tlsa:
         users = [str(shown) for shown in results if record in shown.records]
         yield f"  {tlsa_text(record)}: {', '.join(users) or 'matches no node'}"
-        if not users:
-            unused.append(record)
     for shown in results:
         if not shown.has_certificate:
             yield f"  {shown}: no certificate to compare ({shown.result.reason})"
         elif not shown.records:
             yield f"  {shown}: MISMATCH, senders that use DANE do not deliver there"
+    yield f"  {_advice(host, results, ages)}"
+
+
+def _advice(host: Host, results: list[AddressResult], ages: Ages) -> str:
+    """Return the next step of a key rollover.
+
+    An unused record need not be that of a new key. It may be that of a key which was replaced, or
+    of a node that did not present its usual certificate.
+    """
+    name = to_text(host.name)
+    age = {record: ages.get((name, tlsa_text(record)), -1.0) for record in host.tlsa}
+    used = {record for shown in results for record in shown.records}
+    unused = [record for record in host.tlsa if record not in used]
     if not unused:
-        yield "  before you deploy the new key, add its TLSA record and wait for two TTLs"
-        return
-    age = min(ages.get((name, tlsa_text(record)), -1.0) for record in unused)
-    left = round(2 * host.ttl_seconds - age)
-    if age < 0:
-        yield "  new key: its record is not served yet; run rrdns reload first"
-    elif left > 0:
-        yield f"  new key: wait {left} s until all caches have its record"
-    else:
-        yield "  new key: may be deployed now"
+        return "before you deploy the new key, add its TLSA record and wait for two TTLs"
+    youngest = min(age[record] for record in unused)
+    if youngest < 0:
+        return "new key: its record is not served yet; run rrdns reload first"
+    if (left := round(2 * host.ttl_seconds - youngest)) > 0:
+        return f"new key: wait {left} s until all caches have its record"
+    if any(shown.has_certificate and not shown.records for shown in results):
+        return "fix the mismatch first: restore the node's old key, or add the record of its key"
+    if silent := ", ".join(_without_certificate(results)):
+        return (
+            f"cannot tell whether a new key has a record: {_short(unused)} may belong to {silent}."
+            " If the record of your new key is listed above, all caches have it"
+        )
+    new = [each for each in unused if not any(0 <= age[other] < age[each] for other in used)]
+    if new:
+        return f"new key: may be deployed now, if its record is {_short(new)}"
+    return f"the nodes use a newer record: remove {_short(unused)}, unless you still need its key"
+
+
+def _without_certificate(results: list[AddressResult]) -> list[str]:
+    """Return the addresses whose key is unknown.
+
+    A node's IPv4 address also stands for its IPv6 address, which this machine may have no route to.
+    """
+    seen = {(one.member.node, one.member.target.family) for one in results if one.has_certificate}
+    return [
+        str(one)
+        for one in results
+        if not one.has_certificate
+        and not (one.member.target.family is Family.IPV6 and (one.member.node, Family.IPV4) in seen)
+    ]
+
+
+def _short(records: list[bytes]) -> str:
+    return " or ".join(f"{tlsa_text(record)[:_SHORT_CHARACTERS]}..." for record in records)

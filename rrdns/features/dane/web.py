@@ -6,6 +6,7 @@ from functools import partial
 from html import escape
 from typing import Final, NamedTuple
 
+from rrdns.features.dane.members import hosts_with_tlsa
 from rrdns.health.state import TargetState
 from rrdns.model.hosts import Host, Member, tlsa_text
 from rrdns.model.names import Name, to_text
@@ -46,9 +47,9 @@ _States = Mapping[TargetKey, TargetState]
 
 
 def _compared(config: Config, states: _States, since: _Since, now: float) -> Iterator[_Compared]:
-    for host in config.hosts():
+    for host, members in hosts_with_tlsa(config):
         name = to_text(host.name).removesuffix(".")
-        for member in host.members if host.tlsa else ():
+        for member in members:
             settings = member.target.settings
             if settings.check is Check.STARTTLS and settings.dane is not Dane.OFF:
                 state = states.get(member.target.key)

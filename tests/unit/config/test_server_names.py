@@ -62,3 +62,15 @@ def test_verify_covers_all_hosts_also_through_a_fallback() -> None:
     [named] = node.roles["primary"]
     assert named.server_name == "mx2.example.com"
     assert named.other_names == ("mx3.example.com", "mx1.example.com")
+
+
+def test_a_fallback_is_compared_with_the_tlsa_records_of_both_hosts() -> None:
+    target, mx2 = Target("192.0.2.1", TLS), host("mx2.example.com.", "192.0.2.1")
+    hosts = {
+        "mx1": replace(host("mx1.example.com.", "192.0.2.9"), fallback=mx2.name, tlsa=(b"one",)),
+        "mx2": replace(mx2, members=(replace(mx2.members[0], target=target),), tlsa=(b"two",)),
+    }
+    zone = Zone(APEX, contents("", "example.com.", hosts))
+    [node], _ = name_targets([Node("one", {"primary": (target,)})], {APEX: zone})
+    [named] = node.roles["primary"]
+    assert dict(named.tlsa) == {"mx1.example.com": (b"one",), "mx2.example.com": (b"two",)}

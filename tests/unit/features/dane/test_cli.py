@@ -1,5 +1,6 @@
 """Tests `rrdns tlsa`, which compares a host's TLSA records with its nodes' certificates."""
 
+from dataclasses import replace
 from pathlib import Path
 from types import SimpleNamespace
 
@@ -7,6 +8,11 @@ import pytest
 from support.smtp.peers import peer_in_a_thread
 from support.smtp.tls import NAME, issued, secured
 from support.stages.verbs import LONG_TIMEOUTS, Rrdns
+from support.worlds.views import host, member
+
+from rrdns.features.dane.cli import AddressResult, _advice
+from rrdns.model.hosts import tlsa_text
+from rrdns.model.targets import ProbeResult, Reason
 
 OTHER = "3 1 1 " + "ab" * 32
 
@@ -43,7 +49,7 @@ def test_records_and_certificates_are_compared(
 
 @pytest.mark.parametrize(
     ("age", "said"),
-    [(120, "may be deployed now"), (20, "wait 100 s until all caches have its record")],
+    [(120, "may belong to server2 127.0.3.9"), (20, "wait 100 s until all caches have its record")],
 )
 def test_a_new_key_waits_for_the_caches(
     rrdns: Rrdns,
@@ -75,3 +81,28 @@ def test_hosts_without_records_are_reported(rrdns: Rrdns) -> None:
         result = rrdns(*words)
         assert result.exit_code == 1
         assert "no host has `tlsa`" in result.stderr or "has no `tlsa`" in result.stderr
+
+
+OLD, NEW = b"\3\1\1old", b"\3\1\1new"
+
+
+def presents(node: str, address: str, *records: bytes, is_up: bool = True) -> AddressResult:
+    result = ProbeResult(Reason.OK if is_up else Reason.UNREACHABLE)
+    return AddressResult(member(node, "primary", address), records, result, is_up)
+
+
+@pytest.mark.parametrize(
+    ("used", "other", "said"),
+    [
+        (OLD, presents("two", "192.0.2.2", OLD), "may be deployed now, if its record is 3 1 1 6e"),
+        (OLD, presents("one", "2001:db8::1", is_up=False), "may be deployed now"),
+        (OLD, presents("two", "192.0.2.2", is_up=False), "cannot tell"),
+        (OLD, presents("two", "192.0.2.2"), "fix the mismatch first"),
+        (NEW, presents("two", "192.0.2.2", NEW), "the nodes use a newer record: remove 3 1 1 6f"),
+        (OLD, presents("two", "192.0.2.2", NEW), "before you deploy the new key, add its"),
+    ],
+)
+def test_an_unused_record_need_not_be_that_of_a_new_key(used, other, said) -> None:
+    mx1 = replace(host("mx1.example.com."), tlsa=(OLD, NEW))
+    ages = {("mx1.example.com.", tlsa_text(OLD)): 9000, ("mx1.example.com.", tlsa_text(NEW)): 900}
+    assert said in _advice(mx1, [presents("one", "192.0.2.1", used), other], ages)
