@@ -54,25 +54,33 @@ async def fetch(
     known: Version | None,
     bounds: PrimarySettings,
     mute: MutableMapping[Primary, float] | None = None,
+    *,
+    on_outcome: Callable[[Primary, TransferError | None], object] = lambda *_: None,
 ) -> TransferResult:
     """Transfer a zone from the first primary that gives a valid response.
 
     `known` is the local version. `mute` records the primaries that ignore IXFR, each with the
-    monotonic time until which only AXFR is used. Raises TransferError if all primaries fail.
+    monotonic time until which only AXFR is used. `on_outcome` gets each primary that was tried,
+    with its error. Raises TransferError if all primaries fail.
     """
     errors: list[TransferError] = []
     for primary in primaries:
         try:
-            return await _fetch(zone, primary, known, bounds, {} if mute is None else mute)
+            result = await _fetch(zone, primary, known, bounds, {} if mute is None else mute)
         except TransferError as error:
+            on_outcome(primary, error)
             errors.append(TransferError(error.fault, f"{primary}: {error}", error.serial))
+        else:
+            on_outcome(primary, None)
+            return result
     # Prefer reporting an old serial to reporting an unreachable primary. Pass the serial on only if
     # all primaries agree on it: otherwise another primary may still have the newest version.
     serials = {each.serial for each in errors}
     old = next((each for each in errors if each.fault is Fault.SERIAL), None)
     if old is not None:
         raise TransferError(old.fault, str(old), old.serial if len(serials) == 1 else None)
-    raise errors[0]
+    # UNREACHABLE pauses the transfers of all zones, so it must apply to all primaries.
+    raise next((each for each in errors if each.fault is not Fault.UNREACHABLE), errors[0])
 
 
 async def _fetch(

@@ -2,12 +2,15 @@
 
 from collections import Counter
 from collections.abc import Mapping
+from itertools import islice
 
 from rrdns.features.primaries.model import PrimarySource
 from rrdns.features.primaries.transfers import Fault
 from rrdns.features.primaries.zone_state import PrimaryZone, ZoneStatus
 from rrdns.model.names import Name, to_text
 from rrdns.model.sources import SourceState
+
+_LISTED_ZONES = 20
 
 
 class PrimaryCounts:
@@ -65,10 +68,18 @@ class PrimaryCounts:
         troubled = self._troubled.get(source)
         if not troubled:
             return SourceState(sum(zones.values()), failures=failures, zones=zones)
-        # Report the zone that has been failing longest.
-        name, held = next(iter(troubled.items()))
-        error_text = f"{to_text(name)} {held.trouble}"
-        if len(troubled) > 1:
-            error_text = f"{len(troubled)} zones, such as {error_text}"
+        # The first zone has been failing longest.
+        held, error_text = next(iter(troubled.values())), _errors(troubled)
         good_at = None if held.octets is None else held.good_at + offset
         return SourceState(sum(zones.values()), good_at, error_text, failures=failures, zones=zones)
+
+
+def _errors(troubled: Mapping[Name, PrimaryZone]) -> str:
+    """Return the zones that have been failing longest, grouped by their error."""
+    by_error: dict[str | None, list[str]] = {}
+    for name, held in tuple(islice(troubled.items(), _LISTED_ZONES)):
+        by_error.setdefault(held.trouble, []).append(to_text(name))
+    text = "; ".join(f"{', '.join(names)} {error}" for error, names in by_error.items())
+    if len(troubled) > _LISTED_ZONES:
+        return f"{len(troubled)} zones, such as {text}"
+    return text if len(troubled) == 1 else f"{len(troubled)} zones: {text}"

@@ -4,6 +4,7 @@ import asyncio
 import time
 from collections.abc import Callable, Coroutine
 
+from rrdns.features.primaries.availability import Availability
 from rrdns.features.primaries.client import TransferResult, fetch
 from rrdns.features.primaries.model import Primary, PrimarySettings, PrimarySource
 from rrdns.features.primaries.transfers import Fault, TransferError
@@ -25,6 +26,7 @@ class PrimaryFetches:
     """Runs zone transfers and remembers unreachable primaries; calls `on_end` after each."""
 
     def __init__(self, on_end: Callable[[], None]) -> None:
+        self.availability = Availability()
         self._on_end = on_end
         self._loop_thread: EventLoopThread | None = None
         self._in_progress = 0
@@ -63,8 +65,11 @@ class PrimaryFetches:
         or PrimariesUnreachableError without connecting if the primaries were just found
         unreachable.
         """
-        # Try the sender of the NOTIFY first: it certainly has the new version.
-        primaries = sorted(source.primaries, key=lambda primary: primary.address != notified_by)
+        loop = asyncio.get_running_loop()
+
+        def on_outcome(primary: Primary, error: TransferError | None) -> None:
+            loop.call_soon_threadsafe(self.availability.note, primary, error, time.monotonic())
+
         self._in_progress += 1
         try:
             # Many zones can expire at the same time, so limit the concurrent transfers.
@@ -73,7 +78,12 @@ class PrimaryFetches:
                 if time.monotonic() < until:
                     raise PrimariesUnreachableError(text)
                 version = None if held.accepts_any_serial(time.monotonic()) else held.version
-                fetching = fetch(name, primaries, version, bounds, self._mute)
+                primaries = self.availability.in_order(source.primaries, time.monotonic())
+                # Try the sender of the NOTIFY first: it certainly has the new version.
+                primaries.sort(key=lambda primary: primary.address != notified_by)
+                fetching = fetch(
+                    name, primaries, version, bounds, self._mute, on_outcome=on_outcome
+                )
                 fetched = await self._on_loop_thread(fetching)
                 self.is_back(source)
                 return fetched

@@ -183,3 +183,14 @@ async def test_a_signed_stream_is_one_chain() -> None:
         assert why in text
     refused = await _fault(lambda query: [message(ident=query.id, rcode=9)], KEY)
     assert "the primary refuses the key panel" in refused[1]
+
+
+async def test_a_zone_that_fails_on_the_second_primary_is_not_reported_as_unreachable() -> None:
+    dead, outcomes = Primary("127.0.0.1", 1), {}
+    async with scripted(lambda query: [message(ident=query.id, rcode=5)]) as server:
+        with pytest.raises(TransferError) as caught:
+            await fetch(
+                APEX, [dead, server.at()], None, PrimarySettings(), on_outcome=outcomes.__setitem__
+            )
+    assert caught.value.fault is Fault.REFUSED
+    assert [error.fault for error in outcomes.values()] == [Fault.UNREACHABLE, Fault.REFUSED]

@@ -33,7 +33,7 @@ def test_zones_are_counted_where_they_stand() -> None:
     assert (state.good_at, state.trouble) == (1005.0, "two.test. is away")
     assert state.failures["timeout"] == 1
     found.note(CATALOG, FEED, PrimaryZone().failed("is away, too", 0.0), 1050.0)
-    assert _state(found).trouble == "2 zones, such as two.test. is away"
+    assert _state(found).trouble == "2 zones: two.test. is away; catalog.test. is away, too"
     found.forget(TWO)
     found.forget(TWO)
     state = _state(found)
@@ -44,3 +44,10 @@ def test_zones_are_counted_where_they_stand() -> None:
     found.note(ONE, other, GOOD, 1000.0)
     assert _state(found) == SourceState(zones=NONE, failures=state.failures)
     assert found.states((other,), 5.0)["other"].domains == 2
+
+
+def test_twenty_failed_zones_are_listed_by_their_error() -> None:
+    found, names = PrimaryCounts(), [f"shop{number}.test." for number in range(21)]
+    for name in names:
+        found.note(from_text(name), FEED, GOOD.failed("is away", 0.0), 1050.0)
+    assert _state(found).trouble == f"21 zones, such as {', '.join(names[:20])} is away"

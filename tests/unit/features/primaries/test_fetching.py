@@ -28,6 +28,7 @@ class Asking:
     def __init__(self, monkeypatch: pytest.MonkeyPatch) -> None:
         monkeypatch.setattr("rrdns.features.primaries.fetching.fetch", self._fetch)
         self.fault = Fault.REFUSED
+        self.silent: Primary | None = None
         self.asked: list[list[Primary]] = []
         self.held = PrimaryZone()
         self.threads: set[str] = set()
@@ -35,7 +36,7 @@ class Asking:
         self.held_until_running = 1
         self.fetches = PrimaryFetches(lambda: None)
 
-    async def _fetch(self, _: Name, primaries: list[Primary], *__: object) -> TransferResult:
+    async def _fetch(self, _: Name, primaries: list[Primary], *__, on_outcome) -> TransferResult:
         self.threads.add(current_thread().name)
         self.running += 1
         self.most = max(self.most, self.running)
@@ -43,6 +44,8 @@ class Asking:
         await asyncio.sleep(0.01)
         self.running -= 1
         self.asked.append(primaries)
+        if self.silent is not None:
+            on_outcome(self.silent, TransferError(Fault.TIMEOUT, "no"))
         raise TransferError(self.fault, "no")
 
     async def ask(
@@ -92,4 +95,13 @@ async def test_a_transfer_does_not_run_on_the_main_event_loop(
     asking.held = PrimaryZone().taken(version, time.monotonic())
     await asking.ask("shop.test")
     assert asking.threads == {"transfers"}
+    await asking.fetches.stop()
+
+
+async def test_only_the_first_zone_waits_for_a_silent_primary(monkeypatch) -> None:
+    asking = Asking(monkeypatch)
+    asking.silent = ONE
+    for notified_by in (None, None, ONE.address):
+        await asking.ask("shop.test", notified_by)
+    assert asking.asked == [[ONE, OTHER], [OTHER, ONE], [ONE, OTHER]]
     await asking.fetches.stop()
