@@ -17,7 +17,9 @@ from aetcd import rpc
 from aetcd.rpc import rpc_pb2_grpc
 
 from rrdns.features.cluster.model import EtcdSettings
+from rrdns.features.cluster.system_cas import system_cas
 from rrdns.model.texts import in_utf_8
+from rrdns.process.threads import run_in_thread
 
 # The timeout of an etcd request: long enough for an etcd with a slow disk, and short enough to
 # switch to another endpoint before the default lease expires.
@@ -263,9 +265,10 @@ async def connect(settings: EtcdSettings, endpoint: str) -> AsyncIterator[Etcd]:
     """Connect to one endpoint; raises EtcdError, and OSError where a file cannot be read."""
     target = urlsplit(endpoint)
     if target.scheme == "https":
-        files = (settings.ca, settings.key, settings.certificate)
+        cas = await run_in_thread(system_cas) if settings.ca is None else _content(settings.ca)
+        key, certificate = _content(settings.key), _content(settings.certificate)
         channel = grpc.aio.secure_channel(
-            target.netloc, grpc.ssl_channel_credentials(*map(_content, files)), _OPTIONS
+            target.netloc, grpc.ssl_channel_credentials(cas, key, certificate), _OPTIONS
         )
     else:
         channel = grpc.aio.insecure_channel(target.netloc, _OPTIONS)
