@@ -21,7 +21,6 @@ from rrdns.model.rrtypes import NS
 from rrdns.model.settings import Config
 from rrdns.model.targets import Override
 from rrdns.model.zone_map import own_zones
-from rrdns.process.tasks import Tasks
 from rrdns.process.threads import run_in_thread
 from rrdns.selection.overrides import (
     Change,
@@ -76,13 +75,14 @@ class OperatorOverrides(Component):
     ) -> None:
         self._on_change = on_change
         self.share: Share | None = None
+        # Gets the changes that no operator has just ordered: expiries, and overrides from a file.
+        self.on_unordered: Callable[[Sequence[Change]], None] = lambda _: None
         self.current: Overrides = {}
         self._publisher = publisher
         self._open_file = open_file
         self._saver: Saver[Overrides] | None = None
         self._deadlines: dict[Place, float] = {}
         self._timer: asyncio.TimerHandle | None = None
-        self._tasks = Tasks()
         # The nodes and roles whose override has changed since startup. Reading a repaired overrides
         # file must not undo these newer changes.
         self._changed_places: set[Place] = set()
@@ -138,8 +138,7 @@ class OperatorOverrides(Component):
         added = changes(self.current, after := {**self.current, **restored})
         self._enter(after)
         saver.note_change()
-        if self.share is not None and added:
-            self._tasks.start(self.share(added), "share-overrides")
+        self.on_unordered(added)
 
     def _stop(self) -> None:
         if self._timer is not None:
@@ -277,9 +276,8 @@ class OperatorOverrides(Component):
         self._enter({place: one for place, one in self.current.items() if place not in gone})
         if self._saver is not None:
             self._saver.note_change()
-        if self.share is not None:
-            # Share the expiry, so that the override does not come back from etcd.
-            self._tasks.start(self.share(ended), "share-overrides")
+        # Share the expiry, so that the override does not come back from etcd.
+        self.on_unordered(ended)
 
     # --- saving overrides to disk ---------------------------------------------------------------
 

@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from typing import Final, NamedTuple
 
 from rrdns.features.cluster.model import ALL, ANY, MAJORITY, Quorum
+from rrdns.features.cluster.override_records import decode, place_of
 from rrdns.model.assessment import Evidence
 from rrdns.model.targets import Check, TargetKey, Verdict
 
@@ -147,3 +148,16 @@ def read_member(value: bytes) -> Member | None:
         return Member(fields["id"], float(since), version, quorum, sends_alerts)
     except (ValueError, KeyError, TypeError, OverflowError, RecursionError):
         return None
+
+
+def is_readable(kind: str, rest: str, value: bytes) -> bool:
+    """Return whether a member, vote or override can be parsed; any other key passes."""
+    match kind:
+        case "members":
+            return read_member(value) is not None
+        case "votes" | "checks":
+            parsed = read_verdict(value) if kind == "votes" else read_evidence(value)
+            return parsed is not None and read_target(rest.partition("/")[2]) is not None
+        case "orders":
+            return place_of(rest) is not None and decode(value) is not None
+    return True

@@ -7,6 +7,7 @@ is in plain attributes.
 import asyncio
 import contextlib
 import itertools
+import json
 import logging
 import random
 import time
@@ -16,13 +17,14 @@ from typing import Protocol
 
 from rrdns.features.cluster.ballot import Ballot
 from rrdns.features.cluster.etcd import Etcd, EtcdError, Event, Item, connect
-from rrdns.features.cluster.keys import Keys, Member, read_target, write_member
+from rrdns.features.cluster.keys import Keys, Member, is_readable, read_target, write_member
 from rrdns.features.cluster.model import ClusterSettings
 from rrdns.features.cluster.override_records import Record, Records, encode
 from rrdns.features.cluster.overrides import SharedOverrides
 from rrdns.features.cluster.pool import Pool
 from rrdns.features.cluster.quorum import Details, Votes
 from rrdns.model.targets import TargetKey
+from rrdns.model.texts import printable
 from rrdns.selection.overrides import Place, place_text
 
 _log = logging.getLogger("rrdns.cluster")
@@ -35,6 +37,8 @@ _RENEWALS = 4
 # as over after this many lease periods without an overwrite.
 _NAMESAKE_LEASES = 2
 _MAX_KEYS = 200_000
+_MAX_LOGGED_KEYS = 20
+_KEY_CHARACTERS = 200
 
 
 class Listener(Protocol):
@@ -85,6 +89,7 @@ class Membership:
         self._trouble: str | None = None
         # The error with which a reachable etcd is rejecting writes, if any.
         self._refusal: str | None = None
+        self._invalid_keys: set[str] = set()
 
     @property
     def members(self) -> Mapping[str, Member]:
@@ -141,10 +146,14 @@ class Membership:
             self._ballot.sent_alerts = alerts
             self._to_write.set()
 
-    async def share(self, overrides: Records, seconds: float) -> str | None:
-        """Publish overrides and wait up to `seconds` for etcd; return the error, or None."""
+    def publish(self, overrides: Records) -> None:
+        """Schedule overrides for writing to etcd."""
         self.overrides.applied.update(overrides)
         self._to_write.set()
+
+    async def share(self, overrides: Records, seconds: float) -> str | None:
+        """Publish overrides and wait up to `seconds` for etcd; return the error, or None."""
+        self.publish(overrides)
         try:
             async with asyncio.timeout(seconds if self.connected else 0.0):
                 while not self.overrides.are_shared(overrides):
@@ -307,10 +316,12 @@ class Membership:
                 await asyncio.sleep(_RETRY_SECONDS)
 
     async def _write_overrides(self, etcd: Etcd) -> None:
-        """Write the overrides that etcd lacks; after a write conflict, retry so that ours wins."""
+        """Write the overrides that etcd lacks; after a write conflict, the later order wins."""
         for place, record, revision in self.overrides.unshared():
-            key = self._keys.override(place_text(place))
-            self.overrides.note(place, await etcd.replace(key, encode(record), revision))
+            text = place_text(place)
+            item = await etcd.replace(self._keys.override(text), encode(record), revision)
+            if (new := self.overrides.follow(text, item)) is not None:
+                self._listener.on_override(*new)
         self._all_shared.set()
 
     # --- reading the cluster's state from etcd --------------------------------------------------
@@ -323,6 +334,7 @@ class Membership:
         self.pool = self.pool.emptied()
         overrides: dict[str, Item] = {}
         for key, item in items.items():
+            self._log_if_invalid(key, item)
             kind, rest = self._keys.split(key)
             if kind == "orders":
                 overrides[rest] = item
@@ -347,6 +359,7 @@ class Membership:
     def _follow(self, event: Event) -> None:
         kind, rest = self._keys.split(event.key)
         if event.item is not None:
+            self._log_if_invalid(event.key, event.item)
             self._last_revision = max(self._last_revision, event.item.revision)
         if kind == "orders":
             if (new := self.overrides.follow(rest, event.item)) is not None:
@@ -365,3 +378,15 @@ class Membership:
                 self._listener.on_wake(target)
         else:
             self.pool.take(kind, rest, event.item)
+
+    def _log_if_invalid(self, key: str, item: Item) -> None:
+        """Log a key that is ignored because it cannot be read, once, and only the first few."""
+        if is_readable(*self._keys.split(key), item.value):
+            self._invalid_keys.discard(key)
+        elif key not in self._invalid_keys and len(self._invalid_keys) < _MAX_LOGGED_KEYS:
+            self._invalid_keys.add(key)
+            _log.warning(
+                "event=cluster_key_ignored key=%s: the key or its value is invalid; check whether"
+                " another program writes below cluster.prefix",
+                json.dumps(printable(key, _KEY_CHARACTERS)),
+            )

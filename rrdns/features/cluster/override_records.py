@@ -7,7 +7,7 @@ override's age and remaining time instead of absolute times, because clocks diff
 import json
 from collections.abc import Mapping
 from dataclasses import dataclass, replace
-from typing import Any, NamedTuple
+from typing import Any
 
 from rrdns.model.targets import Override, Verdict
 from rrdns.selection.overrides import Place, place_text
@@ -15,6 +15,7 @@ from rrdns.selection.select import Overrides
 
 MAX_BYTES = 4096
 _MAX_REASON_LENGTH = 1000
+_TICK_SECONDS = 0.001
 
 
 @dataclass(frozen=True, slots=True)
@@ -23,6 +24,7 @@ class Record:
 
     - `stamp`: when the override was set, in Unix seconds on the clock of `member`.
     - `member`: the server on which it was set. `stamp` and `member` together identify the override.
+      The ``auto`` record of its expiry has the same two values, because an expiry is no new order.
     - `age_seconds`: its age when the record was written.
     - `left_seconds`: its remaining time when the record was written, or None if it never expires.
     """
@@ -36,11 +38,15 @@ class Record:
 
     def is_same(self, other: "Record | None") -> bool:
         """Return whether two records describe the same override, ignoring age and time left."""
-        return other is not None and (self.stamp, self.member, self.state) == (
-            other.stamp,
-            other.member,
-            other.state,
-        )
+        return other is not None and self.is_same_order(other) and self.state is other.state
+
+    def is_same_order(self, other: "Record | None") -> bool:
+        """Return whether two records go back to the same command; one may be its expiry."""
+        return other is not None and (self.stamp, self.member) == (other.stamp, other.member)
+
+    def expired(self) -> "Record":
+        """Return the record that ends this override, and no later one."""
+        return Record(None, self.stamp, self.member)
 
     def override(self, unix_now: float) -> Override | None:
         """Convert the record to an override with local times; None if lifted or expired."""
@@ -68,38 +74,30 @@ def record(override: Override | None, member: str, unix_now: float) -> Record:
     )
 
 
+def succeeding(new: Record, old: Record | None) -> Record:
+    """Return `new` with a stamp after that of the record it replaces, whatever the clocks say."""
+    return new if old is None else replace(new, stamp=max(new.stamp, old.stamp + _TICK_SECONDS))
+
+
+def restored(override: Override, member: str, unix_now: float) -> Record:
+    """Return the record for an override from a file, stamped with the time when it was set."""
+    return replace(record(override, member, unix_now), stamp=override.since)
+
+
 def refreshed(record: Record, since: float, left_seconds: float | None, unix_now: float) -> Record:
     """Return a copy of the record with its age and remaining time brought up to date."""
     return replace(record, age_seconds=max(unix_now - since, 0.0), left_seconds=left_seconds)
 
 
-class Reconciliation(NamedTuple):
-    """The result of reconciling with etcd: records to apply locally and records to write."""
+def prevails(ours: Record, synced: Record | None, theirs: Record) -> bool:
+    """Return whether the local record (`ours`) must replace a different one in etcd (`theirs`).
 
-    follow: dict[Place, Record]
-    write: dict[Place, Record]
-
-
-def settle(applied: Records, synced: Records, stored: Records) -> Reconciliation:
-    """Reconcile the local overrides (`applied`) with those in etcd (`stored`).
-
-    `synced` is the content of etcd when it was last seen. If only etcd changed, its record wins; if
-    both sides changed, the later stamp wins. A record missing from etcd is written again: it must
-    have been lost, because lifting an override writes an ``auto`` record.
+    `synced` is what etcd had before. An expiry ends only its own override. Otherwise, if only etcd
+    has a new order, that order wins. If both sides have one, the later stamp wins.
     """
-    follow, write = {}, {}
-    for place in {**applied, **stored}:
-        ours, theirs = applied.get(place), stored.get(place)
-        if ours is None:
-            follow[place] = stored[place]
-        elif theirs is None:
-            write[place] = ours
-        elif not ours.is_same(theirs):
-            if not ours.is_same(synced.get(place)) and ours.stamp >= theirs.stamp:
-                write[place] = ours
-            else:
-                follow[place] = theirs
-    return Reconciliation(follow, write)
+    if ours.is_same_order(theirs):
+        return ours.state is None
+    return not ours.is_same_order(synced) and ours.stamp >= theirs.stamp
 
 
 def implied(records: Records, overrides: Overrides, member: str, unix_now: float) -> Records:
@@ -107,17 +105,28 @@ def implied(records: Records, overrides: Overrides, member: str, unix_now: float
 
     An override may have expired while the server was down, or may predate the cluster. The saved
     records may be slightly out of date, so original stamps are kept and newer records in etcd win.
+    If an override is missing before its time, its file may have been lost, so etcd decides.
     """
-    reconciled = {place: each for place, each in records.items() if each.state is None}
-    for place, override in overrides.items():
-        each = records.get(place)
-        if each is None or each.state is not override.state:
-            each = replace(record(override, member, unix_now), stamp=override.since)
-        reconciled[place] = each
+    reconciled = {}
     for place, each in records.items():
-        if place not in reconciled and each.left_seconds is not None:
-            reconciled[place] = Record(None, each.stamp, each.member)
+        if each.state is None:
+            reconciled[place] = each
+        elif each.left_seconds is not None and (
+            unix_now >= each.stamp + each.age_seconds + each.left_seconds
+        ):
+            reconciled[place] = each.expired()
+    for place, override in overrides.items():
+        saved = records.get(place)
+        if saved is not None and _describes(saved, override):
+            reconciled[place] = saved
+        else:
+            reconciled[place] = restored(override, member, unix_now)
     return reconciled
+
+
+def _describes(saved: Record, override: Override) -> bool:
+    is_timed = saved.left_seconds is not None
+    return saved.state is override.state and is_timed == (override.until is not None)
 
 
 # --- converting records to and from text --------------------------------------------------------

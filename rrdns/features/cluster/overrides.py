@@ -1,9 +1,9 @@
 """Synchronizes operators' overrides between this server and etcd."""
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 
 from rrdns.features.cluster.etcd import Item
-from rrdns.features.cluster.override_records import Record, Records, decode, place_of, settle
+from rrdns.features.cluster.override_records import Record, Records, decode, place_of, prevails
 from rrdns.selection.overrides import Place
 
 
@@ -19,72 +19,67 @@ class SharedOverrides:
         self.applied: dict[Place, Record] = {}
         self.synced: dict[Place, Record] = {}
         self.revisions: dict[Place, int] = {}
-        # The records whose write to etcd is in flight.
-        self._sent: dict[Place, Record] = {}
+        # The places whose record in etcd needs the current age and remaining time.
+        self._outdated: set[Place] = set()
 
-    def are_shared(self, records: Records) -> bool:
-        """Return whether these overrides have been written to etcd."""
-        return all(record.is_same(self.synced.get(place)) for place, record in records.items())
+    def are_shared(self, places: Iterable[Place]) -> bool:
+        """Return whether etcd has the records that this server applies to these places."""
+        return all(self.applied[place].is_same(self.synced.get(place)) for place in places)
 
     def unshared(self) -> Iterator[tuple[Place, Record, int]]:
-        """Yield each record missing from etcd, with the revision that it should replace.
+        """Yield each record to write to etcd, with the revision that it should replace.
 
-        A record is yielded repeatedly until the caller reports a successful write with `note`.
+        The caller passes each result to `follow`. A record that etcd lacks is written again: it
+        must have been lost, because lifting an override writes an ``auto`` record.
         """
-        for place, record in list(self.applied.items()):
-            # Stop retrying if a newer override replaced this one during the write.
-            while self.applied[place] is record and not record.is_same(self.synced.get(place)):
-                self._sent[place] = record
-                yield place, record, self.revisions.get(place, 0)
-                self._sent.pop(place, None)
-
-    def note(self, place: Place, item: Item | None) -> Record | None:
-        """Record the item that etcd holds for a node or role, and return it decoded."""
-        record = None if item is None else decode(item.value)
-        self.revisions[place] = 0 if item is None else item.revision
-        if record is None:
-            self.synced.pop(place, None)
-        else:
-            self.synced[place] = record
-        return record
+        for place in list(self.applied):
+            while place in self._outdated or not self.are_shared([place]):
+                self._outdated.discard(place)
+                yield place, self.applied[place], self.revisions.get(place, 0)
 
     def refresh(self, records: Records) -> None:
         """Schedule synced records for rewriting with their current age and remaining time."""
         for place, record in records.items():
             if record.is_same(self.synced.get(place)):
                 self.applied[place] = record
-                del self.synced[place]
+                self._outdated.add(place)
 
     def follow(self, text: str, item: Item | None) -> tuple[Place, Record] | None:
-        """Apply a watch event for an override key; return the override if it is new here."""
+        """Take the result of a watch event or a write; return the override if it is new here."""
         place = place_of(text)
         if place is None or (item and item.revision <= self.revisions.get(place, 0)):
             # Ignore the event if its key is invalid, or if this server has already seen its
             # revision.
             return None
-        record = self.note(place, item)
-        own_records = self.applied.get(place), self._sent.get(place)
-        # Ignore the echo of our own write, even if a newer local override exists by now.
-        if record is None or any(map(record.is_same, own_records)):
-            return None
-        self.applied[place] = record
-        return place, record
+        record = self._take(place, item, self.synced.get(place))
+        return None if record is None else (place, record)
 
     def catch_up(self, items: Mapping[str, Item]) -> Records:
         """Reconcile with a full read of etcd, and return the overrides that are new here."""
         synced, self.synced = self.synced, {}
         revisions, self.revisions = self.revisions, {}
-        self._sent.clear()
+        self._outdated.clear()
+        new = {}
         for text, item in items.items():
-            if (place := place_of(text)) is not None:
-                self.note(place, item)
-        # A lower revision means that etcd was restored from a backup. Compare its overrides
-        # with ours by the time at which they were set, so that old data does not replace new.
-        since = {
-            place: record
-            for place, record in synced.items()
-            if self.revisions.get(place, 0) >= revisions.get(place, 0)
-        }
-        new = settle(self.applied, since, self.synced).follow
-        self.applied.update(new)
+            if (place := place_of(text)) is None:
+                continue
+            # A lower revision means that etcd was restored from a backup. Compare its overrides
+            # with ours by the time at which they were set, so that old data does not replace new.
+            is_restored = item.revision < revisions.get(place, 0)
+            if record := self._take(place, item, None if is_restored else synced.get(place)):
+                new[place] = record
         return new
+
+    def _take(self, place: Place, item: Item | None, before: Record | None) -> Record | None:
+        """Note what etcd holds instead of `before`; apply and return it, unless ours stands."""
+        theirs, ours = None if item is None else decode(item.value), self.applied.get(place)
+        self.revisions[place] = 0 if item is None else item.revision
+        self._outdated.discard(place)
+        if theirs is None:
+            self.synced.pop(place, None)
+            return None
+        self.synced[place] = theirs
+        if ours is not None and (ours.is_same(theirs) or prevails(ours, before, theirs)):
+            return None
+        self.applied[place] = theirs
+        return theirs

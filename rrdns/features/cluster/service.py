@@ -15,7 +15,14 @@ from typing import TYPE_CHECKING
 from rrdns import __version__
 from rrdns.features.cluster import web
 from rrdns.features.cluster.model import CLUSTER, ClusterSettings, Quorum
-from rrdns.features.cluster.override_records import Record, implied, record, refreshed
+from rrdns.features.cluster.override_records import (
+    Record,
+    implied,
+    record,
+    refreshed,
+    restored,
+    succeeding,
+)
 from rrdns.features.cluster.quorum import ballot, outvoted_outages, pooled
 from rrdns.features.cluster.state import Cluster, utc
 from rrdns.features.cluster.store import NOTHING, SavedOverrides, SharedOverridesFile
@@ -146,6 +153,7 @@ class ClusterMember(Component):
         membership.overrides.revisions.update(kept.revisions)
         self._shared = membership.overrides
         self._operator_overrides.share = self._share
+        self._operator_overrides.on_unordered = self._share_unordered
         self._cast()
         # Keep the cancelled tasks of a previous cluster in the list until they have finished.
         self._tasks = [
@@ -302,8 +310,11 @@ class ClusterMember(Component):
             return None
         now, current = time.time(), self._operator_overrides.current
         # A peer's override may have arrived meanwhile. In that case all servers use the peer's.
+        applied = membership.overrides.applied
         overrides = {
-            change.place: record(change.now, membership.name, now)
+            change.place: succeeding(
+                record(change.now, membership.name, now), applied.get(change.place)
+            )
             for change in changes
             if current.get(change.place) == change.now
         }
@@ -311,6 +322,19 @@ class ClusterMember(Component):
         if self._saver is not None:
             await self._saver.save()
         return why
+
+    def _share_unordered(self, changes: Sequence[Change]) -> None:
+        """Write expiries and restored overrides to etcd, where they yield to any later order."""
+        if (membership := self._membership) is None:
+            return
+        for change in changes:
+            if change.now is not None:
+                membership.publish(
+                    {change.place: restored(change.now, membership.name, time.time())}
+                )
+            elif (ended := membership.overrides.applied.get(change.place)) is not None:
+                membership.publish({change.place: ended.expired()})
+        self._note_change()
 
     def drain_lock(self) -> contextlib.AbstractAsyncContextManager[str | None]:
         """Return the cluster's lock for drains; entering it gives the error if etcd fails."""

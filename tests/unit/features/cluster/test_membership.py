@@ -209,7 +209,7 @@ async def test_two_servers_with_one_name_are_reported(
     assert "event=cluster_name_taken name=ns1" in caplog.text
 
 
-async def test_nonsense_below_the_prefix_is_ignored(etcd: EtcdServer) -> None:
+async def test_nonsense_below_the_prefix_is_ignored(etcd: EtcdServer, caplog) -> None:
     settings = replace(_settings(etcd, "/four"), quorum=2)
     for key in ("votes/x/1.2.3.4,a,b", "votes/x", "members/x", "orders/", "orders/a", "odd", ""):
         etcd.ctl("put", f"/four/1/{key}", "\x01{")
@@ -231,6 +231,9 @@ async def test_nonsense_below_the_prefix_is_ignored(etcd: EtcdServer) -> None:
         await until(lambda: "ns8" in one.votes, "the last event")
         assert one.votes == {"ns1": {}, "ns8": {TARGET: Verdict.UP}, "ns9": {}}
         assert (heard.orders, heard.wakes) == ([], [])
+    ignored = [line for line in caplog.messages if "event=cluster_key_ignored" in line]
+    for key, times in (("orders/server1", 1), ("members/x", 1), ("votes/ns9", 1), ("ns8", 0)):
+        assert sum(key in line for line in ignored) == times
 
 
 @pytest.mark.slow
@@ -310,7 +313,15 @@ async def test_a_wake_up_that_was_not_written_is_written_later(
     settings = replace(_settings(etcd, "/later"), lease_seconds=60)
     async with member(settings, "ns1") as (one, _), member(settings, "ns2") as (two, heard):
         await until(lambda: one.connected and two.connected, "both are connected")
-        monkeypatch.setattr(Etcd, "write", Mock(side_effect=EtcdError("a trouble")))
+        write = Etcd.write
+
+        # The other member's writes must pass, or it would reconnect and miss the wake-up.
+        async def without_wakes(client, changes, lease):
+            if any("/wakes/" in key for key in changes):
+                raise EtcdError("a trouble")
+            await write(client, changes, lease)
+
+        monkeypatch.setattr(Etcd, "write", without_wakes)
         one.wake(TARGET)
         await until(lambda: not one.connected, "ns1 has lost its connection")
         monkeypatch.undo()

@@ -1,8 +1,10 @@
 import json
 from dataclasses import replace
+from itertools import islice
 
 import pytest
 
+from rrdns.features.cluster.etcd import Item
 from rrdns.features.cluster.override_records import (
     Record,
     decode,
@@ -13,8 +15,9 @@ from rrdns.features.cluster.override_records import (
     place_of,
     record,
     refreshed,
-    settle,
+    succeeding,
 )
+from rrdns.features.cluster.overrides import SharedOverrides
 from rrdns.model.targets import Override, Verdict
 
 NOW = 1_764_000_000.0
@@ -54,6 +57,14 @@ def test_times_are_refreshed_for_members_that_join_later() -> None:
 # --- reconciling local overrides with etcd after a reconnect ------------------------------------
 
 
+def settle(applied, synced, stored):
+    """Return the records to apply and the records to write after a reconnect."""
+    shared = SharedOverrides()
+    shared.applied, shared.synced = dict(applied), dict(synced)
+    follow = shared.catch_up({"server1": Item(encode(each), 1) for each in stored.values()})
+    return follow, {place: each for place, each, _ in islice(shared.unshared(), 1)}
+
+
 @pytest.mark.parametrize(
     ("applied", "synced", "stored", "follow", "write"),
     [
@@ -69,6 +80,11 @@ def test_times_are_refreshed_for_members_that_join_later() -> None:
         # Both the local override and etcd have changed: the later override wins.
         (DOWN, None, LATER, LATER, None),
         (LATER, None, DOWN, None, LATER),
+        # An expiry ends its own override, and no other, whatever the timestamps are.
+        (DOWN.expired(), DOWN, DOWN, None, DOWN.expired()),
+        (DOWN, None, DOWN.expired(), DOWN.expired(), None),
+        (DOWN.expired(), DOWN, LATER, LATER, None),
+        (LATER.expired(), LATER, DOWN, DOWN, None),
         # A record that has disappeared from etcd was lost, so it is written again.
         (LIFTED, LIFTED, None, None, LIFTED),
     ],
@@ -83,28 +99,37 @@ def test_the_last_override_counts(
     def at(each: Record | None) -> dict[tuple[str, str | None], Record]:
         return {} if each is None else {HERE: each}
 
-    reconciled = settle(at(applied), at(synced), at(stored))
-    assert (reconciled.follow, reconciled.write) == (at(follow), at(write))
+    assert settle(at(applied), at(synced), at(stored)) == (at(follow), at(write))
+
+
+def test_an_order_is_later_than_the_one_it_replaces_even_on_a_slow_clock() -> None:
+    assert succeeding(DOWN, LATER).stamp > LATER.stamp
+    assert succeeding(LATER, DOWN) == succeeding(LATER, None) == LATER
 
 
 def test_after_a_restart_changes_without_a_record_get_one() -> None:
     held = Override(Verdict.DOWN, NOW - 100)
-    records = implied({HERE: DOWN, ("x", None): LIFTED}, {THERE: held}, "ns1", NOW)
+    records = implied({HERE: DOWN, ("x", None): LIFTED}, {THERE: held}, "ns1", NOW + 7200)
     # An override that expired while the server was down is lifted with its original timestamp, so
     # that any override set since then wins.
     assert records[HERE] == Record(None, DOWN.stamp, "ns1")
-    assert records[THERE] == Record(Verdict.DOWN, NOW - 100, "ns1", "", 100.0, None)
+    assert records[THERE] == Record(Verdict.DOWN, NOW - 100, "ns1", "", 7300.0, None)
     assert records["x", None] == LIFTED
-    assert implied({THERE: DOWN}, {THERE: held}, "ns1", NOW) == {THERE: DOWN}
-    for kept in (LIFTED, LATER):
-        assert implied({THERE: kept}, {THERE: held}, "ns1", NOW)[THERE].state is Verdict.DOWN
+    timed = replace(held, until=NOW + 7200)
+    assert implied({THERE: DOWN}, {THERE: timed}, "ns1", NOW) == {THERE: DOWN}
+    for kept in (LIFTED, LATER, DOWN):
+        assert implied({THERE: kept}, {THERE: held}, "ns1", NOW)[THERE].override(NOW) == held
+
+
+def test_an_override_that_is_missing_before_its_time_is_not_lifted_everywhere() -> None:
+    assert implied({HERE: DOWN}, {}, "ns1", NOW + 100) == {}
 
 
 def test_after_a_restart_the_store_knows_whether_an_endless_override_was_lifted() -> None:
     applied = implied({HERE: LATER}, {}, "ns1", NOW + 100)
     assert applied == {}
-    assert settle(applied, {HERE: LATER}, {HERE: LATER}).follow == {HERE: LATER}
-    assert settle(applied, {HERE: LATER}, {HERE: LIFTED}).follow == {HERE: LIFTED}
+    assert settle(applied, {HERE: LATER}, {HERE: LATER})[0] == {HERE: LATER}
+    assert settle(applied, {HERE: LATER}, {HERE: LIFTED})[0] == {HERE: LIFTED}
 
 
 # --- encoding and parsing records ---------------------------------------------------------------

@@ -21,10 +21,10 @@ def test_an_override_is_written_until_etcd_has_it() -> None:
     assert not orders.are_shared({ONE: DOWN})
     writes = orders.unshared()
     assert next(writes) == (ONE, DOWN, 0)
-    # Another server wrote the key first, so the write is retried with that server's revision.
-    orders.note(ONE, item(UP, 7))
+    # Another server wrote an earlier override first, so the write is retried with its revision.
+    orders.follow("server1", item(Record(Verdict.UP, 50.0, "ns2"), 7))
     assert next(writes) == (ONE, DOWN, 7)
-    orders.note(ONE, item(DOWN, 8))
+    orders.follow("server1", item(DOWN, 8))
     assert list(writes) == []
     assert orders.are_shared({ONE: DOWN})
 
@@ -48,10 +48,9 @@ def test_a_late_event_does_not_restore_a_lifted_override() -> None:
     # afterwards.
     orders.applied[ONE] = UP
     assert orders.follow("server1", item(DOWN, 7)) is None
-    orders.note(ONE, item(DOWN, 7))
-    assert list(writes) == []
-    assert next(orders.unshared()) == (ONE, UP, 7)
-    orders.note(ONE, item(UP, 8))
+    orders.follow("server1", item(DOWN, 7))
+    assert next(writes) == (ONE, UP, 7)
+    orders.follow("server1", item(UP, 8))
     assert orders.follow("server1", item(DOWN, 7)) is None
     # The same override at a newer revision is applied, because another server may have set it
     # again.
@@ -65,7 +64,7 @@ def test_an_override_that_comes_meanwhile_is_not_overwritten() -> None:
     writes = orders.unshared()
     assert next(writes) == (ONE, DOWN, 0)
     assert orders.follow("server1", item(UP, 7)) == (ONE, UP)
-    orders.note(ONE, item(UP, 7))
+    orders.follow("server1", item(UP, 7))
     assert list(writes) == []
 
 
@@ -100,3 +99,21 @@ def test_an_etcd_from_a_backup_brings_no_override_back() -> None:
     later = Record(None, 300.0, "ns2")
     orders.revisions[ONE] = 9
     assert orders.catch_up({"server1": item(later, 3)}) == {ONE: later}
+
+
+def test_an_expiry_does_not_replace_a_later_override_after_a_write_conflict() -> None:
+    orders = SharedOverrides()
+    orders.follow("server1", item(DOWN, 3))
+    orders.applied[ONE] = DOWN.expired()
+    writes = orders.unshared()
+    assert next(writes) == (ONE, DOWN.expired(), 3)
+    assert orders.follow("server1", item(UP, 4)) == (ONE, UP)
+    assert list(writes) == []
+
+
+def test_a_late_expiry_does_not_lift_an_override_that_is_not_yet_written() -> None:
+    orders = SharedOverrides()
+    orders.follow("server1", item(DOWN, 3))
+    orders.applied[ONE] = UP
+    assert orders.follow("server1", item(DOWN.expired(), 4)) is None
+    assert next(orders.unshared()) == (ONE, UP, 4)

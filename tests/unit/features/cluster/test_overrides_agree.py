@@ -58,8 +58,7 @@ class Server:
         elif self.reply is None:
             self.reply = self.store.replace(*self.request)
         else:
-            assert PLACE is not None
-            self.overrides.note(PLACE, self.reply)
+            self.overrides.follow("server1", self.reply)
             self.go_on()
 
     def go_on(self) -> None:

@@ -114,3 +114,12 @@ async def test_a_configuration_before_the_start_joins_nothing(
     monkeypatch.setattr(Offline, "__init__", lambda *_: joined.append("joined"))
     stage.cluster_member.adopt(configure(CLUSTER + CONFIGURATION))
     assert joined == []
+
+
+async def test_an_expiry_is_no_new_order(stage: Stage) -> None:
+    place, drain = ("server1", None), Record(Verdict.DOWN, 1000.0, "ns2", "", 0.0, 0.01)
+    shared = stage.cluster_member._shared
+    shared.applied[place] = drain
+    stage.cluster_member.on_override(place, drain)
+    await until(lambda: not stage.operator_overrides.current, "the drain expires")
+    assert shared.applied[place] == Record(None, 1000.0, "ns2")
