@@ -53,11 +53,15 @@ class EtcdError(Exception):
 
 
 class Item(NamedTuple):
-    """A key's value, the revision that last modified it, and whether it has a lease."""
+    """A key's value, the revision that last modified it, and whether it has a lease.
+
+    `created` is the revision that created the key; it is 0 in the result of a successful write.
+    """
 
     value: bytes
     revision: int
     is_leased: bool = False
+    created: int = 0
 
 
 class Event(NamedTuple):
@@ -242,7 +246,7 @@ def _event(event: Any) -> Event:
 
 
 def _item(entry: Any) -> Item:
-    return Item(entry.value, entry.mod_revision, bool(entry.lease))
+    return Item(entry.value, entry.mod_revision, bool(entry.lease), entry.create_revision)
 
 
 def _wants_token(error: grpc.aio.AioRpcError) -> bool:

@@ -63,9 +63,10 @@ class SharedOverrides:
         for text, item in items.items():
             if (place := place_of(text)) is None:
                 continue
-            # A lower revision means that etcd was restored from a backup. Compare its overrides
-            # with ours by the time at which they were set, so that old data does not replace new.
-            is_restored = item.revision < revisions.get(place, 0)
+            # A lower revision means that etcd was restored from a backup. A key that is younger
+            # than our revision was lost, and a member that was away may have written it again.
+            # Then compare the overrides by their stamps, so that old data does not replace new.
+            is_restored = not item.created <= revisions.get(place, item.revision) <= item.revision
             if record := self._take(place, item, None if is_restored else synced.get(place)):
                 new[place] = record
         return new

@@ -27,10 +27,11 @@ async def test_a_key_is_replaced_only_as_it_was_seen(etcd: EtcdServer) -> None:
         assert first is not None
         assert first.value == b"one"
         # A write with an outdated revision changes nothing, and returns the current value.
-        assert await client.replace("/a/key", b"two", 0) == first
+        assert await client.replace("/a/key", b"two", 0) == first._replace(created=first.revision)
         second = await client.replace("/a/key", b"two", first.revision)
         assert second is not None
-        assert (await client.read("/a/"))[1] == {"/a/key": Item(b"two", second.revision)}
+        stored = Item(b"two", second.revision, created=first.revision)
+        assert (await client.read("/a/"))[1] == {"/a/key": stored}
 
 
 async def test_a_watch_says_that_changes_were_compacted_away(etcd: EtcdServer) -> None:

@@ -61,7 +61,7 @@ def settle(applied, synced, stored):
     """Return the records to apply and the records to write after a reconnect."""
     shared = SharedOverrides()
     shared.applied, shared.synced = dict(applied), dict(synced)
-    follow = shared.catch_up({"server1": Item(encode(each), 1) for each in stored.values()})
+    follow = shared.catch_up({"server1": Item(encode(stored[HERE]), 1)} if stored else {})
     return follow, {place: each for place, each, _ in islice(shared.unshared(), 1)}
 
 

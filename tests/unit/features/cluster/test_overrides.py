@@ -117,3 +117,10 @@ def test_a_late_expiry_does_not_lift_an_override_that_is_not_yet_written() -> No
     orders.applied[ONE] = UP
     assert orders.follow("server1", item(DOWN.expired(), 4)) is None
     assert next(orders.unshared()) == (ONE, UP, 4)
+
+
+def test_a_stale_member_that_writes_a_lost_key_again_brings_no_override_back() -> None:
+    orders = SharedOverrides()
+    orders.follow("server1", item(UP, 9))
+    assert orders.catch_up({"server1": Item(encode(DOWN), 40, created=30)}) == {}
+    assert next(orders.unshared()) == (ONE, UP, 40)
