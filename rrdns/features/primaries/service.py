@@ -106,8 +106,9 @@ class Primaries(Component):
         await self._saves.save()
 
     def status(self) -> FeatureStatus:
-        """Return the state of each source of zones."""
-        return FeatureStatus(sources=self.states())
+        """Return the state of each source of zones, and the primaries that are silent."""
+        concerns = self._fetches.availability.concerns(self._publisher.config.intake.feeds)
+        return FeatureStatus(concerns=concerns, sources=self.states())
 
     def adopt(self, config: Config) -> None:
         """Refresh the zones of a new configuration from now on, and drop all others."""
