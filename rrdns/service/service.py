@@ -49,6 +49,7 @@ from rrdns.service.restart import PendingRestart
 from rrdns.service.serials import ZoneSerials
 from rrdns.service.state_directory import StateDirectory
 from rrdns.service.state_watcher import StateWatcher
+from rrdns.service.task_watch import WatchedTasks
 from rrdns.service.web import ControlSocket, Pages
 from rrdns.store.history import HistoryFile
 from rrdns.store.lists import ListFiles
@@ -170,6 +171,7 @@ class Service:
 
         # Components start and adopt a configuration in this order, and stop in the reverse order.
         self._order: tuple[Component, ...] = (
+            WatchedTasks(),
             Descriptors(publisher, self._share, self.answers.shed),
             self.answers.binding,
             self.pages,
