@@ -30,10 +30,20 @@ class EventLoopThread:
         self._is_over = False
 
     async def start(self) -> None:
-        """Start the thread and its loop."""
-        self._loop = loop = asyncio.new_event_loop()
-        threading.Thread(target=_run, args=(loop,), name=self._name, daemon=True).start()
-        await self.run(_call(self._spare.start))
+        """Start the thread and its loop; raises RuntimeError if no thread can be started.
+
+        This never suspends, so a cancellation cannot leave the thread half started.
+        """
+        loop = asyncio.new_event_loop()
+        # The main loop's task factory reports failed tasks: see `TaskWatch`.
+        loop.set_task_factory(asyncio.get_running_loop().get_task_factory())
+        loop.call_soon(self._spare.start)
+        try:
+            threading.Thread(target=_run, args=(loop,), name=self._name, daemon=True).start()
+        except RuntimeError:
+            loop.close()
+            raise
+        self._loop = loop
 
     async def run(self, work: Coroutine[Any, Any, T]) -> T:
         """Run a coroutine on this thread's loop and return its result."""

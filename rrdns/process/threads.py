@@ -4,24 +4,46 @@ The work runs in a daemon thread that can be abandoned: it is never joined, not 
 `asyncio.to_thread` joins its threads at exit, so it only suits work that is sure to finish.
 """
 
+import logging
 import os
 import queue
 import threading
 from collections.abc import Callable
 from concurrent.futures import Future
 from contextlib import suppress
+from functools import partial
 from typing import Any, ParamSpec, TypeVar
 
 # At this niceness, background work still gets a tenth of a busy core. It must not starve, because
 # the event loop waits while it holds the GIL.
 _NICENESS = 10
+_RETRY_SECONDS = 0.5
+
+THREAD_SHORTAGE = (
+    "cannot start a thread: raise the limit on tasks (TasksMax, ulimit -u or the container's PID"
+    " limit), or lower server.udp_workers"
+)
+
+_log = logging.getLogger("rrdns")
+# One entry for each call of `run_in_thread` that waits until a thread can be started.
+_waiting: list[None] = []
 
 P = ParamSpec("P")
 T = TypeVar("T")
 
 
+def is_thread_shortage(error: BaseException) -> bool:
+    """Return whether an exception means that the system has refused to start a thread."""
+    return isinstance(error, RuntimeError) and str(error) == "can't start new thread"
+
+
+def is_waiting_for_thread() -> bool:
+    """Return whether some work is delayed because no thread can be started."""
+    return bool(_waiting)
+
+
 def start_thread(work: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> Future[T]:
-    """Start `work` in a thread of its own."""
+    """Start `work` in a thread of its own. Raises RuntimeError if no thread can be started."""
     future: Future[T] = Future()
 
     def run() -> None:
@@ -36,11 +58,33 @@ def start_thread(work: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> Fut
 
 
 async def run_in_thread(work: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> T:
-    """Run `work` in a thread and return its result; a cancelled call abandons the thread."""
+    """Run `work` in a thread and return its result; a cancelled call abandons the thread.
+
+    While no thread can be started, the call waits, as it would for a disk that hangs.
+    """
     # Imported late: CLI commands use this module without an event loop.
     import asyncio
 
-    return await asyncio.wrap_future(start_thread(work, *args, **kwargs))
+    start = partial(_try_to_start, partial(work, *args, **kwargs))
+    if (future := start()) is None:
+        if not _waiting:
+            _log.error("event=shortage: %s", THREAD_SHORTAGE)
+        _waiting.append(None)
+        try:
+            while (future := start()) is None:  # noqa: ASYNC110 - there is no event to wait for
+                await asyncio.sleep(_RETRY_SECONDS)
+        finally:
+            _waiting.pop()
+    return await asyncio.wrap_future(future)
+
+
+def _try_to_start(work: Callable[[], T]) -> Future[T] | None:
+    try:
+        return start_thread(work)
+    except RuntimeError as error:
+        if is_thread_shortage(error):
+            return None
+        raise
 
 
 async def in_background(work: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> T:
@@ -89,8 +133,9 @@ class TimeoutRunner:
                 future.set_exception(error)
 
         if self._pieces is None:
-            self._pieces = queue.SimpleQueue()
-            start_thread(_work_off, self._pieces)
+            pieces: queue.SimpleQueue[Callable[[], None] | None] = queue.SimpleQueue()
+            threading.Thread(target=_work_off, args=(pieces,), name="worker", daemon=True).start()
+            self._pieces = pieces
         self._pieces.put(piece)
         try:
             return future.result(seconds)

@@ -5,9 +5,9 @@ import os
 import threading
 
 import pytest
-from support.waiting import wait_until
+from support.waiting import until, wait_until
 
-from rrdns.process.threads import TimeoutRunner, in_background, run_in_thread
+from rrdns.process.threads import TimeoutRunner, in_background, is_waiting_for_thread, run_in_thread
 
 
 async def test_the_result_or_the_error_comes_back() -> None:
@@ -54,3 +54,28 @@ def test_quick_pieces_share_a_thread_and_a_hanging_one_loses_its_own() -> None:
 
 def _time_out() -> None:
     raise TimeoutError("its own")
+
+
+def refuse_threads(_thread):
+    raise RuntimeError("can't start new thread")
+
+
+async def test_work_waits_until_a_thread_can_be_started(monkeypatch, caplog):
+    monkeypatch.setattr("rrdns.process.threads._RETRY_SECONDS", 0.001)
+    with monkeypatch.context() as patch:
+        patch.setattr(threading.Thread, "start", refuse_threads)
+        results = asyncio.gather(run_in_thread(int, "1"), in_background(int, "2"))
+        await until(is_waiting_for_thread)
+    assert await results == [1, 2]
+    assert not is_waiting_for_thread()
+    assert caplog.text.count("event=shortage: cannot start a thread") == 1
+
+
+def test_runner_works_after_its_thread_could_not_be_started(monkeypatch):
+    runner = TimeoutRunner()
+    with monkeypatch.context() as patch:
+        patch.setattr(threading.Thread, "start", refuse_threads)
+        with pytest.raises(RuntimeError):
+            runner.run(60, int, "1")
+    assert runner.run(60, int, "2") == 2
+    runner.close()
