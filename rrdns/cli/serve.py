@@ -11,8 +11,10 @@ from typing import TYPE_CHECKING
 import click
 
 from rrdns.cli.options import config_option
+from rrdns.model.errors import StartError
 from rrdns.process import logs
 from rrdns.process.container_init import continue_below_init
+from rrdns.process.threads import THREAD_SHORTAGE, is_thread_shortage
 
 if TYPE_CHECKING:
     from rrdns.config.files.loader import LoadResult
@@ -52,6 +54,10 @@ def serve(path: str, strict: bool) -> None:
 
         # Keep no reference to the configuration here, so that a reload can free it.
         asyncio.run(run_server(_load(path, strict=strict), spawn=lambda: checker))
+    except RuntimeError as error:
+        if is_thread_shortage(error):
+            raise StartError(THREAD_SHORTAGE) from None
+        raise
     finally:
         # If the start failed, the health check process must not outlive the server and write to its
         # terminal. After switching to `server.user` we may lack permission to kill that process. It

@@ -9,6 +9,7 @@ import os
 import select
 import threading
 from collections import deque
+from contextlib import suppress
 
 _MAX_WAITING_BYTES = 1024 * 1024
 # How long `flush` waits for a slow reader when the process exits.
@@ -43,8 +44,11 @@ class LogWriter(logging.Handler):
             self._waiting.append(line)
             self._octets += len(line)
             if self._thread is None:
-                self._thread = threading.Thread(target=self._write_all, name="log", daemon=True)
-                self._thread.start()
+                thread = threading.Thread(target=self._write_all, name="log", daemon=True)
+                # If no thread can be started now, the next record tries again.
+                with suppress(RuntimeError):
+                    thread.start()
+                    self._thread = thread
             self._changed.notify_all()
 
     def flush(self) -> None:
@@ -80,7 +84,9 @@ class LogWriter(logging.Handler):
                 line = line[os.write(self._descriptor, line) :]
             except BlockingIOError:
                 # Another process has made the shared terminal or pipe non-blocking.
-                select.select([], [self._descriptor], [])
+                poller = select.poll()
+                poller.register(self._descriptor, select.POLLOUT)
+                poller.poll()
             except OSError:
                 return False
         return True

@@ -15,18 +15,20 @@ def ending_in_time(seconds: float) -> Iterator[Callable[[], None]]:
 
     The exit code is 0. Any thread may call the function; only the first call counts.
     """
-    timer = threading.Timer(seconds, _end)
-    timer.daemon = True
-    begun = threading.Lock()
+    begun, ended = threading.Event(), threading.Event()
 
-    def begin() -> None:
-        if begun.acquire(blocking=False):
-            timer.start()
+    def wait() -> None:
+        begun.wait()
+        if not ended.wait(seconds):
+            _end()
 
+    # Start the thread now: when the process has to stop, it may be unable to start one.
+    threading.Thread(target=wait, name="stop", daemon=True).start()
     try:
-        yield begin
+        yield begun.set
     finally:
-        timer.cancel()
+        ended.set()
+        begun.set()
 
 
 def _end() -> None:

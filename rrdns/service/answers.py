@@ -72,6 +72,8 @@ class Answers(Component):
         await self._loop_thread.start()
         stack.push_async_callback(self._loop_thread.stop)
         self._publisher.begin(self)
+        # If a thread cannot be started, the loops that already run must be stopped too.
+        stack.push_async_callback(self._stop)
         for pair in self.binding.bound:
             for udp in pair.udp:
                 number = len(self._loops)
@@ -80,7 +82,6 @@ class Answers(Component):
                 loop.misses.on_update = self._on_update
                 self._loops.append(loop)
                 loop.start()
-        stack.push_async_callback(self._stop)
         self._close_miss_scheduler = await self._loop_thread.run(self._serve_on_loop_thread())
         check = asyncio.create_task(self._check_loops(), name="check-loops")
         stack.callback(check.cancel)
