@@ -112,7 +112,10 @@ async def _wait_readable(connection: socket.socket, until: float) -> bool:
     finally:
         timer.cancel()
         loop.remove_reader(connection)
-    return bool(select.select([connection], [], [], 0)[0])
+    # select() takes no descriptor above 1023, which a server with many TCP clients has.
+    poller = select.poll()
+    poller.register(connection, select.POLLIN)
+    return bool(poller.poll(0))
 
 
 async def _over_tcp(question: bytes, where: Endpoint) -> bytes:

@@ -2,6 +2,7 @@
 
 import asyncio
 import socket
+from contextlib import ExitStack
 
 import dns.flags
 import dns.message
@@ -20,6 +21,7 @@ from rrdns.dns.client.exchange import (
 from rrdns.model.endpoints import Endpoint
 from rrdns.model.names import from_text
 from rrdns.model.rrtypes import MX
+from rrdns.process.descriptors import allow
 
 NAME = from_text("Customer.test.")
 QUESTION = encoded(NAME, MX, RECURSION_DESIRED)
@@ -108,3 +110,12 @@ async def test_a_known_local_cause_of_a_missing_reply_is_reported() -> None:
         silent.bind(("127.0.0.1", 0))
         where = Endpoint(*silent.getsockname())
         assert await what_fails(QUESTION, where, 0.01, over_tcp=False) is None
+
+
+async def test_a_socket_may_have_a_descriptor_above_1023() -> None:
+    if allow(2048) < 2048:
+        pytest.skip("the limit on open files is too low")
+    with ExitStack() as stack:
+        while stack.enter_context(socket.socket()).fileno() < 1024:
+            pass
+        assert await _exchanged(_reply(QUESTION)) == _reply(QUESTION)
