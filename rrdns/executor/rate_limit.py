@@ -47,7 +47,7 @@ class Accounts:
             return True
         balance = self._balances[place] - 1
         elapsed = now - self._credited_at[place]
-        if elapsed:
+        if elapsed > 0:
             self._credited_at[place] = now
             balance = min(balance + elapsed * self._per_second, self._per_second - 1)
         self._balances[place] = max(balance, -WINDOW_SECONDS * self._per_second)

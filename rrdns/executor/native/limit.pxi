@@ -91,10 +91,11 @@ cdef account_t *claimed(
     """
     cdef account_t *account = &accounts[tag & (PLACES - 1)]
     if account.tag != tag:
-        account.tag = tag
         account.credited_at = <uint32_t> now
         account.balance = per_second
         account.limited = 0
+        # The tag comes last, so that another thread does not take over the previous balance.
+        account.tag = tag
     return account
 
 
@@ -130,7 +131,8 @@ cdef uint32_t write_kind(
 cdef bint has_credit(account_t *account, int64_t per_second, int64_t now) noexcept nogil:
     cdef int64_t balance = account.balance - 1
     cdef int64_t elapsed = <int32_t> (<uint32_t> now - account.credited_at)
-    if elapsed:
+    # Each thread reads the clock once for a batch, so another may already be a second ahead.
+    if elapsed > 0:
         account.credited_at = <uint32_t> now
         balance = min(balance + elapsed * per_second, per_second - 1)
     account.balance = max(balance, -WINDOW_SECONDS * per_second)

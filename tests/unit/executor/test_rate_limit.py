@@ -285,3 +285,8 @@ def test_a_new_table_decides_which_names_share_a_bucket() -> None:
     zone = replace(ZONE, contents=replace(ZONE.contents, rrsets=rrsets))
     limits.adopt(compile_table(replace(SNAPSHOT, zones={zone.apex: zone}), 2))
     assert sum(passed(limits, 1, name=name, now=100) for name in names) == 10
+
+
+def test_a_thread_whose_clock_lags_takes_no_credit_away(kind: str) -> None:
+    limits = limiter(kind, per_second=4)
+    assert [passed(limits, 1, now=now) for now in (101, 100, 101, 100, 101)] == [1, 1, 1, 1, 0]
