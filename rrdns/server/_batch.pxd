@@ -125,11 +125,15 @@ cdef inline bint is_to_group(batch_t *batch, msghdr *header) noexcept nogil:
     """Return whether a datagram was sent to a broadcast or multicast address.
 
     For IPv4 that is the case if the local address in `in_pktinfo` differs from the destination.
+    A datagram that was queued before IP_PKTINFO was set has no local address. If it was sent to a
+    group, the kernel refuses the reply, whose source is the group's address.
     """
     cdef const uint8_t *info = <const uint8_t *> header.msg_control + CMSG_LEN(0)
+    cdef uint32_t local
     if batch.is_ipv6:
         return info[0] == 0xFF
-    return (<const uint32_t *> (info + 4))[0] != (<const uint32_t *> (info + 8))[0]
+    local = (<const uint32_t *> (info + 4))[0]
+    return local != 0 and local != (<const uint32_t *> (info + 8))[0]
 
 
 cdef inline void clear_interface(batch_t *batch, msghdr *header) noexcept nogil:
@@ -141,6 +145,8 @@ cdef inline void clear_interface(batch_t *batch, msghdr *header) noexcept nogil:
     cdef uint8_t *info = <uint8_t *> header.msg_control + CMSG_LEN(0)
     if not batch.is_ipv6:
         (<uint32_t *> (info + INTERFACE_AT4))[0] = 0
+        # The reply's source is the local address, which may be missing: see `is_to_group`.
+        (<uint32_t *> (info + 4))[0] = (<uint32_t *> (info + 8))[0]
     elif info[0] != 0xFE or (info[1] & 0xC0) != 0x80:
         (<uint32_t *> (info + INTERFACE_AT6))[0] = 0
 

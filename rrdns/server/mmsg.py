@@ -191,7 +191,12 @@ class Batch:
             # link-local address needs its interface.
             if self._family is Family.IPV4:
                 controls[at : at + 4] = b"\0\0\0\0"
-                if controls[at + 4 : at + 8] != controls[at + 8 : at + 12]:
+                local, destination = controls[at + 4 : at + 8], controls[at + 8 : at + 12]
+                if local == b"\0\0\0\0":
+                    # The datagram was queued before IP_PKTINFO was set. If its destination is a
+                    # group, the kernel refuses to send the reply from that address.
+                    controls[at + 4 : at + 8] = destination
+                elif local != destination:
                     groups.append(index)
             elif controls[at] == 0xFF:
                 groups.append(index)

@@ -31,6 +31,7 @@ from rrdns.model.targets import Family
 from rrdns.selection.snapshot import make_snapshot
 from rrdns.server import mmsg, udp
 from rrdns.server.mmsg import DATAGRAM_OCTETS, Batch
+from rrdns.server.sockets import _IP_PKTINFO
 from rrdns.server.udp import BATCH
 from rrdns.table.compiler import compile_table
 
@@ -134,6 +135,22 @@ def test_a_wildcard_socket_replies_from_the_queried_address(
         for _ in range(3):
             asker.send(make_query(MX1))
             assert rcode(asker.recv(4096)) == NOERROR
+
+
+def test_queries_from_before_the_socket_was_prepared_are_answered(make_loop: MakeLoop) -> None:
+    """A socket that systemd has opened queues datagrams without their local address."""
+    loop, port = make_loop("0.0.0.0")
+    option = socket.IPPROTO_IP, _IP_PKTINFO
+    with client(port, "127.0.0.53") as asker, socket.socket(type=socket.SOCK_DGRAM) as shouter:
+        loop.loop._socket.setsockopt(*option, 0)
+        shouter.setsockopt(socket.SOL_SOCKET, socket.SO_BROADCAST, 1)
+        shouter.sendto(make_query(MX1), ("127.255.255.255", port))
+        asker.send(make_query(MX1))
+        loop.loop._socket.setsockopt(*option, 1)
+        loop.turn()
+        assert rcode(asker.recv(4096)) == NOERROR
+        with pytest.raises(BlockingIOError):
+            shouter.recv(4096, socket.MSG_DONTWAIT)
 
 
 def test_ipv6_too(make_loop: MakeLoop) -> None:
