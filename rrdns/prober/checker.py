@@ -31,6 +31,8 @@ from rrdns.prober.scheduler import Scheduler
 from rrdns.process.descriptors import allow
 from rrdns.process.signals import ignore_signals
 
+_log = logging.getLogger("rrdns.health")
+
 _REPORT_SECONDS = 0.5
 _REST_SECONDS = 0.02
 _MAX_LINES = 1000
@@ -45,7 +47,7 @@ class Checker:
 
     def __init__(self) -> None:
         self.ended = asyncio.Event()
-        self.channel = Channel(self._take, self.ended.set)
+        self.channel = Channel(self._receive, self.ended.set)
         self._scheduler = Scheduler(concurrency=1, on_change=self._report_change)
         self._lines: deque[logging.LogRecord] = deque(maxlen=_MAX_LINES)
         self._reported: dict[TargetKey, TargetState] = {}
@@ -60,6 +62,15 @@ class Checker:
                 async with asyncio.timeout(_REPORT_SECONDS):
                     await self.ended.wait()
         await self._scheduler.close()
+
+    def _receive(self, request: Request) -> None:
+        try:
+            self._take(request)
+        except Exception:
+            # The server replaces this process. It must get the log before the channel closes.
+            _log.exception("event=checker_failed")
+            self._report()
+            self.channel.close()
 
     def _take(self, request: Request) -> None:
         match request:

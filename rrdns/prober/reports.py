@@ -61,11 +61,17 @@ class Reports:
         """Start receiving reports from the checker at the other end of this socket."""
         channel = Channel(self.waiting.append, self._lose)
         loop = asyncio.get_running_loop()
-        transport, _ = await loop.create_unix_connection(lambda: channel, sock=own)
+        # This fails if no descriptor is free, so do it before there is a connection to undo.
+        reader = own.dup()
+        try:
+            transport, _ = await loop.create_unix_connection(lambda: channel, sock=own)
+        except BaseException:
+            reader.close()
+            raise
         # Use the transport for writing only. Reads go through `_read`, which the watchdog thread
         # can call too.
         transport.pause_reading()
-        self._channel, self._reader = channel, own.dup()
+        self._channel, self._reader = channel, reader
         loop.add_reader(self._reader, self._read_on)
 
     @property

@@ -37,6 +37,8 @@ _SILENT_POLLS = 6
 # A new checker gets more time for its first report, because the machine may be overloaded.
 _STARTING_POLLS = 60
 _AGAIN_SECONDS = 1.0
+# If the checker is lost twice within this time, it counts as failing repeatedly for as long again.
+_STEADY_SECONDS = 10.0
 
 States = Mapping[TargetKey, TargetState]
 
@@ -77,6 +79,7 @@ class Supervisor:
         self._troubles: tuple[str, ...] = ()
         self._silent_polls = 0
         self._reported = False
+        self._lost_at = self._failing_until = float("-inf")
         self._closing = False
         self._all_judged = asyncio.Event()
         self._tasks = Tasks()
@@ -98,7 +101,13 @@ class Supervisor:
 
     def troubles(self) -> Iterable[str]:
         """Return messages about problems that prevent health checks from producing results."""
+        if self._keeps_failing:
+            return (*self._troubles, "the checker process fails repeatedly: see the log")
         return self._troubles
+
+    @property
+    def _keeps_failing(self) -> bool:
+        return time.monotonic() < self._failing_until
 
     # --- managing the set of targets ------------------------------------------------------------
 
@@ -204,24 +213,28 @@ class Supervisor:
     def _lost(self) -> None:
         if not self._closing:
             _log.error("event=checker_lost pid=%d: it is started again", self._process.pid)
-            # A checker that died before its first report may die again at once, so delay the
-            # restart.
-            pause = 0.0 if self._reported else _AGAIN_SECONDS
+            now = time.monotonic()
+            if now - self._lost_at < _STEADY_SECONDS:
+                self._failing_until = now + _STEADY_SECONDS
+            self._lost_at = now
+            pause = _AGAIN_SECONDS if self._keeps_failing else 0.0
             self._reported = False
             self._troubles = ("health checks are paused: the checker process is restarting",)
             self._tasks.start(self._replace(pause), "replace-checker")
 
     async def _replace(self, pause: float) -> None:
-        await run_in_thread(self._process.kill)
-        await asyncio.sleep(pause)
         while True:
             try:
+                await run_in_thread(self._process.kill)
+                await asyncio.sleep(pause)
                 self._process = spawn_checker()
-                break
+                await self._connect()
             except OSError as error:
                 _log.error("event=checker_missing: %s", error.strerror)
-                await asyncio.sleep(_AGAIN_SECONDS)
-        await self._connect()
+                self._process.channel.close()
+                pause = _AGAIN_SECONDS
+            else:
+                return
 
     # --- processing the checker's reports -------------------------------------------------------
 
@@ -285,13 +298,13 @@ class Supervisor:
         self._schedule_poll()
         self._reports.note_life()
         self._silent_polls += 1
-        if self._silent_polls < _SILENT_POLLS:
-            return
         patience = _SILENT_POLLS if self._reported else _STARTING_POLLS
         if self._silent_polls == patience and self._reports.is_connected:
             _log.error("event=checker_silent pid=%d", self._process.pid)
             self._reports.cut()
-        self._enter(dict(self._expired(time.monotonic())))
+        # A checker that dies soon after each start is never silent for long, but has no results.
+        if self._silent_polls >= _SILENT_POLLS or self._keeps_failing:
+            self._enter(dict(self._expired(time.monotonic())))
 
     def _expired(self, now: float) -> Iterable[tuple[TargetKey, TargetState]]:
         for target in self._watch.targets:

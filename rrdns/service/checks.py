@@ -46,6 +46,8 @@ class NodeChecks(Component):
         self.concurrency = publisher.config.probe_concurrency
         self._overrides = NO_OVERRIDES
         self._publisher = publisher
+        # A changed `server.user` waits for a restart, in the checker as in the server.
+        self._user = publisher.config.server.user
         self._open_file = open_file
         self._stopping = stopping
         self._saver: Saver[States] | None = None
@@ -103,7 +105,7 @@ class NodeChecks(Component):
             index.used_by,
             is_reload=is_reload,
             concurrency=self.concurrency,
-            user=self._publisher.config.server.user,
+            user=self._user,
         )
 
     def _on_verdict(self) -> None:

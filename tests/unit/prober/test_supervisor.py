@@ -227,3 +227,18 @@ def test_a_report_from_before_a_drain_does_not_undo_it() -> None:
     later = fast_step(drained, passed, 2.0)
     checks._take(Report({key: later}, {}, 0, (), ()))
     assert checks.states[key] is later
+
+
+async def test_verdicts_lapse_while_each_checker_dies_at_its_first_request(
+    peers: Peers, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
+) -> None:
+    monkeypatch.setattr(module, "_SILENT_POLLS", 1000)
+    monkeypatch.setattr(module, "_STEADY_SECONDS", 600)
+    monkeypatch.setattr(module, "expired", _lapse)
+    async with checking(peers, TWO) as (checks, _):
+        await checks.first_round(60)
+        checks.watch(checks._watch.targets, {}, is_reload=True, concurrency=9, user="no-such-user")
+        await until(lambda: healths(checks) == {TWO: "unknown"}, "the verdict lapses")
+        assert "the checker process fails repeatedly: see the log" in checks.troubles()
+    failed = next(each for each in caplog.records if each.getMessage() == "event=checker_failed")
+    assert "there is no user no-such-user" in failed.__dict__["exception"]
