@@ -21,6 +21,11 @@ _MAX_REASON_CHARACTERS: Final = 200
 _LINE_END: Final = re.compile(rb"[\r\n]")
 _DOWN_WORDS: Final = ("down", "fail", "stopped")
 _DRAIN_WORDS: Final = ("drain", "maint")
+_STATE_WORDS: Final = ("up", "ready", *_DOWN_WORDS, *_DRAIN_WORDS)
+# HAProxy's words for a weight and a connection limit, which rrdns ignores.
+_SETTING: Final = re.compile(r"\d+(\.\d+)?%|[a-z]+:\d+")
+# The greetings of SMTP, FTP, POP3 and IMAP, which often contain the word "ready".
+_GREETING: Final = re.compile(r"[2-5]\d\d[ -]|\+OK|-ERR|\* (OK|BYE|PREAUTH)")
 
 
 async def check_agent(target: Target, transcript: Transcript | None = None) -> ProbeResult:
@@ -39,6 +44,8 @@ async def check_agent(target: Target, transcript: Transcript | None = None) -> P
         # asyncio replaces the text of a failed connect with one that does not name the cause.
         error_text = os.strerror(error.errno) if error.errno else str(error)
     seconds = time.monotonic() - started
+    if _is_from_another_service(line):
+        error_text = f"the reply is not an agent's: {printable(line, _MAX_REASON_CHARACTERS)}"
     if error_text:
         warning = CheckWarning(Caution.AGENT_UNREACHABLE, f"port {port}: {error_text}")
         result = ProbeResult(Reason.INCONCLUSIVE, text=error_text, warning=warning)
@@ -70,6 +77,17 @@ async def _read_line(address: str, port: int, source: str | None) -> str:
     return _LINE_END.split(reply, 1)[0].decode("utf-8", "replace").replace("\t", " ").strip()
 
 
+def _is_from_another_service(line: str) -> bool:
+    """Return whether a line is another protocol's greeting, or has only unknown words."""
+    words = _words(line)
+    is_known = any(word in _STATE_WORDS or _SETTING.fullmatch(word) for word in words)
+    return _GREETING.match(line) is not None or (bool(words) and not is_known)
+
+
+def _words(line: str) -> list[str]:
+    return line.partition("#")[0].lower().replace(",", " ").split()
+
+
 def parse_reply(line: str) -> ProbeResult:
     """Return the result that an agent's reply stands for; one without a state cannot tell.
 
@@ -77,8 +95,7 @@ def parse_reply(line: str) -> ProbeResult:
     state, the last word in the line counts. Both `down` and `drain` take the node out of rotation.
     If both apply, the result is `drain`, because an operator has asked for it.
     """
-    head, _, comment = line.partition("#")
-    words = head.lower().replace(",", " ").split()
+    words, comment = _words(line), line.partition("#")[2]
     operational = _last_of(words, ("up", *_DOWN_WORDS))
     administrative = _last_of(words, ("ready", *_DRAIN_WORDS))
     if administrative in _DRAIN_WORDS:

@@ -40,7 +40,8 @@ async def ask(port, seconds=60, source=None):
         (b"down maint\n", "drain", "maint"),
         (b"down up\n", "up", "up"),
         (b"0% maxconn:30\n", "unchanged", ""),
-        (b"downtime # down\n", "unchanged", "down"),
+        (b"100%\n", "unchanged", ""),
+        (b"50% downtime # down\n", "unchanged", "down"),
         (b"\ndown\n", "unchanged", ""),
         (b"down # \x1b[2J\xff\x00\n", "down", "?[2J\ufffd?"),
         (b"down # " + b"x" * 999, "down", "x" * 197 + "..."),
@@ -120,3 +121,22 @@ def test_untested_filter_ends_a_failure_but_proves_nothing(words, reason, tested
     result = parse_reply(f"{words} # not tested: filter x")
     assert (result.reason, result.tested, result.warning) == (reason, tested, warning)
     assert not result.cannot_tell
+
+
+@pytest.mark.parametrize(
+    "reply",
+    [
+        "220 mail.example.com ESMTP ready",
+        "421 mail.example.com shutting down",
+        "+OK POP3 ready",
+        "* OK IMAP ready",
+        "SSH-2.0-OpenSSH_9.2",
+        "downtime # down",
+    ],
+)
+async def test_reply_of_another_service_is_a_warning(reply):
+    async with agent(reply.encode() + b"\r\n") as port:
+        result, _ = await ask(port)
+    assert (result.reason, result.tested) == (Reason.INCONCLUSIVE, ())
+    text = f"port {port}: the reply is not an agent's: {reply}"
+    assert result.warning == (Caution.AGENT_UNREACHABLE, text)
