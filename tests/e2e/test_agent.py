@@ -13,6 +13,7 @@ import subprocess
 import sys
 import tempfile
 import threading
+import time
 from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 from types import SimpleNamespace
@@ -281,13 +282,15 @@ def config(tmp_path):
     """Return a function that configures a Postfix that is not running, and fills one queue."""
     require_program("postconf")
 
-    def write(main="", queue=None, route=None, mode=0o700):
+    def write(main="", queue=None, route=None, mode=0o700, requeued=False):
         master = "smtp inet n - n - - smtpd\nscan unix - - y - - lmtp\n"
         master += "relay unix - - n - - smtp\n"
         master += "587 inet n - n - - smtpd -o content_filter=scan:[127.0.0.1]:10026\n"
         write_config(tmp_path, f"queue_directory = {tmp_path}\n{main}\n", master)
         records = [
             ("T", "1000000000"),
+            ("A", f"create_time={int(time.time()) if requeued else 1000000000}"),
+            ("A", "log_ident=ID"),
             ("M", ""),
             ("N", "text"),
             ("X", ""),
@@ -339,6 +342,11 @@ def test_which_old_mail_is_stuck(config, mail, options, stage):
         assert (code, reply) == (0, "up ready # no after-queue filter is configured")
     else:
         assert (code, reply.partition(",")[0]) == (2, f"{STUCK} 5 queued for the {stage}")
+
+
+def test_requeued_mail_waits_for_the_filter_since_the_requeue(config):
+    code, reply = once(config(queue="active", route="scan:unix:/scan.sock", requeued=True))
+    assert (code, reply.partition(",")[0]) == (0, "up ready # 5 queued for the filter")
 
 
 def test_named_filter_turns_off_the_guess_from_the_queue(config):
