@@ -9,10 +9,11 @@ from rrdns.config.document import Document, Path
 from rrdns.config.hostnames import absolute
 from rrdns.config.key_order import check_key_order
 from rrdns.config.mistyped_names import check_handwriting, scalars
+from rrdns.config.nodes import probe_settings
 from rrdns.config.report import Report
 from rrdns.config.role_usage import check_usage
 from rrdns.config.scalars import duration_text
-from rrdns.config.schema import RootModel
+from rrdns.config.schema import ProbeModel, RootModel
 from rrdns.config.spf_advice import check_spf
 from rrdns.config.weights import check_weights
 from rrdns.model.abridged import abridged
@@ -21,6 +22,7 @@ from rrdns.model.example_addresses import is_example
 from rrdns.model.hosts import Host, Node
 from rrdns.model.names import is_below, labels, to_text
 from rrdns.model.settings import Config
+from rrdns.model.targets import Check, ProbeSettings
 
 _DURATIONS = re.compile(r"(?:fast_)?interval|[a-z]+_timeout")
 # Leaves alone what other programs expand: ${NAME} of a shell, and %{name} of curl.
@@ -49,15 +51,17 @@ def advise(
     _check_delegated_hosts(report, root)
     _check_commands(report)
     _note_lost_transactions(report, root)
+    _note_lost_postmaster(report, root)
+    _note_unused_verify(report, root)
     check_spf(report, config, {absolute(key): key for key in root.zones})
     check_key_order(report, root, config)
     check_handwriting(report)
     return tuple(report.sorted())
 
 
-def _note_lost_transactions(report: Report, root: RootModel) -> None:
-    """Note where `check` turns off the default transaction check, which is easy to overlook."""
-    places = [
+def _own_health(root: RootModel) -> list[tuple[Path, ProbeModel | None]]:
+    """Return each node and host with its own `health` section, or None if it has none."""
+    return [
         *((("nodes", name), node.health) for name, node in root.nodes.items()),
         *(
             (("zones", apex, "hosts", label), host.health)
@@ -65,14 +69,50 @@ def _note_lost_transactions(report: Report, root: RootModel) -> None:
             for label, host in zone.hosts.items()
         ),
     ]
+
+
+def _note_lost_transactions(report: Report, root: RootModel) -> None:
+    """Note where `check` turns off the default transaction check, which is easy to overlook."""
     has_default = root.health.model_fields_set.isdisjoint({"check", "transaction"})
-    for path, health in places if has_default else [((), root.health)]:
+    for path, health in _own_health(root) if has_default else [((), root.health)]:
         if health is not None and health.model_fields_set & {"check", "transaction"} == {"check"}:
             message = (
                 "`check` turns off the default transaction check: add `transaction: true` to keep"
                 " one, or `transaction: false` to silence this note"
             )
             report.info(report.at(*path, "health", "check"), message)
+
+
+def _note_lost_postmaster(report: Report, root: RootModel) -> None:
+    """Note where `transaction` replaces the default check with one that stops before RCPT TO."""
+    has_default = root.health.model_fields_set.isdisjoint({"check", "transaction"})
+    for path, health in _own_health(root) if has_default else [((), root.health)]:
+        if health is None or health.transaction is None or "check" in health.model_fields_set:
+            continue
+        if "recipient" not in health.transaction.model_fields_set:
+            message = (
+                "without `recipient`, this check ends after MAIL FROM, whereas the default check"
+                " also tests RCPT TO:<postmaster>: set `recipient`, or write `recipient: null` to"
+                " silence this note"
+            )
+            report.info(report.at_key(*path, "health", "transaction"), message)
+
+
+def _note_unused_verify(report: Report, root: RootModel) -> None:
+    """Note where `verify` applies to no check that sees a certificate."""
+    base = probe_settings(ProbeSettings(), root.health)
+    own = [(path, health, probe_settings(base, health)) for path, health in _own_health(root)]
+    unused = [
+        path
+        for path, health, settings in own
+        if health is not None and health.verify and settings.check is not Check.STARTTLS
+    ]
+    checks = {base.check, *(settings.check for _, _, settings in own)}
+    if base.verify and Check.STARTTLS not in checks:
+        unused.append(())
+    for path in unused:
+        message = "`verify` has no effect without `check: starttls`: no certificate is checked"
+        report.info(report.at(*path, "health", "verify"), message)
 
 
 def _check_negative_ttls(report: Report, root: RootModel) -> None:

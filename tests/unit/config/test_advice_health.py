@@ -1,0 +1,41 @@
+"""Tests the notes about health settings that do less than they seem to."""
+
+import pytest
+
+from rrdns.config.files.loader import load
+from rrdns.model.errors import Severity
+
+TEXT = """\
+health: {{{everywhere}}}
+nodes:
+  one: {{primary: 192.0.2.11, health: {{{own}}}}}
+  two: 192.0.2.12
+zones:
+  example.com:
+    nameservers: {{ns1: 198.51.100.53, ns2: 198.51.100.54}}
+    hosts: {{mx1: {{role: primary}}}}
+"""
+
+
+@pytest.mark.parametrize(
+    ("everywhere", "own", "paths"),
+    [
+        ("", "", []),
+        ("verify: true", "", ["health.verify"]),
+        ("", "verify: true", ["nodes.one.health.verify"]),
+        ("verify: true, check: starttls, transaction: false", "", []),
+        ("check: starttls, transaction: false", "verify: true", []),
+        ("verify: true", "check: starttls, transaction: false", []),
+        ("transaction: {interval: 5m}", "", ["health.transaction"]),
+        ("transaction: true", "", ["health.transaction"]),
+        ("", "transaction: {interval: 5m}", ["nodes.one.health.transaction"]),
+        ("transaction: {interval: 5m, recipient: null}", "", []),
+        ("transaction: {recipient: probe@example.com}", "transaction: {interval: 5m}", []),
+        ("check: banner, transaction: true", "", []),
+    ],
+)
+def test_setting_with_less_effect_gets_a_note(tmp_path, everywhere, own, paths):
+    path = tmp_path / "rrdns.yaml"
+    path.write_text(TEXT.format(everywhere=everywhere, own=own))
+    notes = [(each.path, each.severity) for each in load(path).advice]
+    assert notes == [(each, Severity.INFO) for each in paths]
