@@ -22,6 +22,7 @@ _LEADING_FIELDS = 3
 # The syslog(3) priority of each log level, which prefixes lines for the journal (sd-daemon(3)).
 _PRIORITIES = {"debug": 7, "info": 6, "warning": 4, "error": 3, "critical": 2}
 _PAIR = re.compile(r'(\w+)=("(?:[^"\\]|\\.)*"|[^\s"]*)')
+_EVENT = re.compile(r"event=(\w+)")
 _PAIRS = re.compile(rf"{_PAIR.pattern}(?: {_PAIR.pattern})*")
 
 
@@ -82,6 +83,8 @@ def _as_json(fields: dict[str, Any], message: str) -> str:
     # If a message consists only of key=value pairs, they become fields of the JSON record.
     if _PAIRS.fullmatch(message):
         fields = fields | {key: _unquoted(value) for key, value in _PAIR.findall(message)}
+    elif event := _EVENT.match(message):
+        fields = fields | {"event": event[1], "msg": message}
     else:
         fields = fields | {"msg": message}
     return escape_controls(json.dumps(fields, default=str, ensure_ascii=False))

@@ -28,7 +28,7 @@ def events(server: Background, form: str) -> Iterator[dict[str, Any]]:
         if form == "json":
             document = json.loads(line)
             assert {"time", "level", "logger"} < set(document), line
-            assert ("msg" in document) is not ("event" in document), line
+            assert "event" in document, line
         else:
             assert LEADING.match(line), line
             document = dict(PAIR.findall(line))

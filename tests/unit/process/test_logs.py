@@ -111,3 +111,12 @@ def test_the_journal_gets_a_priority_and_no_second_time(
     assert second == "<3>level=error logger=rrdns.test event=second time=5"
     assert third.startswith('<6>{"time": "2')
     assert fourth.startswith("time=2")
+
+
+@pytest.mark.parametrize("message", ["event=broken: no glue", "event=broken zone=a.test: no glue"])
+def test_a_json_line_with_free_text_has_its_event(message: str) -> None:
+    stream = io.StringIO()
+    logs.set_up("info", "json", stream)
+    log.info(message)
+    document = json.loads(stream.getvalue())
+    assert (document["event"], document["msg"]) == ("broken", message)
