@@ -36,7 +36,13 @@ from rrdns.model.rrtypes import (
 )
 
 # The usual record sets at or below an MX host name, as prefix and type. DNS cannot list them all.
-_HIDDEN = ((b"", MX), (b"", type_number("CAA")), (b"\x03_25\x04_tcp", TLSA))
+_HIDDEN = (
+    (b"", MX),
+    (b"", type_number("CAA")),
+    (b"", type_number("SSHFP")),
+    (b"\x03_25\x04_tcp", TLSA),
+    (b"\x06_dmarc", TXT),
+)
 _UNUSED_LABEL = b"\x0errdns-wildcard"
 # Cloudflare answers with such a name if an MX record points to a proxied host. It is in no zone.
 _MADE_UP = re.compile(r"_dc-mx\.|dc-[0-9a-f]{8,}\.")
@@ -71,6 +77,8 @@ class Lookup:
         parents = dict.fromkeys(host.parent for host in hosts)
         signed = [parent for parent in parents if await self._rdatas(parent, DNSKEY)]
         servers = await self._nameservers(hosts, nameservers)
+        for zone in dict.fromkeys((*parents, domain)):
+            await self._warn_of_hidden_nameservers(zone, hosts)
         for result in await check_spf(self._zones, {h.name: h.addresses for h in hosts}, domain):
             remedy = f". Before you delegate: {result.remedy}" if type(result) is Finding else ""
             self._warnings.append(line(result) + remedy)
@@ -135,6 +143,16 @@ class Lookup:
             hidden=tuple(hidden),
             preference=preference,
         )
+
+    async def _warn_of_hidden_nameservers(self, zone: Name, hosts: Sequence[MxHost]) -> None:
+        for name in await self._rdatas(zone, NS):
+            if any(is_below(name, host.name) for host in hosts):
+                self._warnings.append(
+                    f"the delegation will hide the address of {to_text(name)}, a name server of"
+                    f" {to_text(zone)}, and resolvers may then fail to reach that zone. Before you"
+                    " delegate, give this server a name outside the MX host names, in the zone"
+                    " and at the registrar"
+                )
 
     async def _nameservers(
         self, hosts: Sequence[MxHost], chosen: Mapping[Name, tuple[str, ...]]

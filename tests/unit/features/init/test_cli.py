@@ -258,3 +258,17 @@ def test_a_failure_writes_no_file(path, words, failing, exit_code, message):
     result = init(*words, "-o", str(path), failing=failing)
     assert (result.exit_code, path.exists()) == (exit_code, False)
     assert message in result.stderr
+
+
+@pytest.mark.parametrize(
+    ("record", "hidden"),
+    [
+        ("example.com. 60 NS ns1.mx1.example.com.", "the address of ns1.mx1.example.com."),
+        ("example.com. 60 NS mx1.example.com.", "the address of mx1.example.com."),
+        (f"mx1.example.com. 60 SSHFP 4 2 {'ab' * 32}", "mx1.example.com. SSHFP"),
+        ('_dmarc.mx1.example.com. 60 TXT "v=DMARC1; p=reject"', "_dmarc.mx1.example.com. TXT"),
+    ],
+)
+def test_name_servers_and_other_records_below_an_mx_name_get_a_warning(record, hidden):
+    result = init("example.com", records=(*ZONE, record))
+    assert f"the delegation will hide {hidden}" in result.stderr
