@@ -30,6 +30,7 @@ from rrdns.model.errors import (
     UnreadableError,
 )
 from rrdns.model.settings import DEFAULT_CONTROL
+from rrdns.process.ownership import owned_by_root
 from rrdns.web.documents import Status
 from rrdns.web.received_status import read_status
 
@@ -55,6 +56,7 @@ class Server(NamedTuple):
     config_path: str
     socket: str
     group: str | None
+    user: str | None = None
 
 
 class Reply(NamedTuple):
@@ -86,7 +88,8 @@ def find_server(path: str, *, warn: bool = True) -> Server:
         return running
     settings = document.tree.get("server")
     socket = _text(settings, "control") or DEFAULT_CONTROL
-    server = Server(path, _socket_path(path, socket), _text(settings, "control_group"))
+    group, user = _text(settings, "control_group"), _text(settings, "user")
+    server = Server(path, _socket_path(path, socket), group, user)
     if not Path(server.socket).exists():
         # The setting `server.control` may have been edited: a running server keeps its old socket
         # until it restarts.
@@ -288,6 +291,10 @@ def unreachable(server: Server, error: OSError) -> ControlError:
         text = f"the server is running, but {server.socket} was deleted: restart the server"
         return ControlError(text)
     if error.errno in _NO_SERVER_ERRNOS:
+        if server.user and (remedy := owned_by_root(Path(server.socket).parent, server.user)):
+            return NotRunningError(
+                f"the user {server.user} cannot create the control socket {server.socket}: {remedy}"
+            )
         start = f"rrdns serve -c {shlex.quote(str(server.config_path))}"
         if runs_the_server():
             start = "systemctl start rrdns (journalctl -u rrdns shows why it stopped)"

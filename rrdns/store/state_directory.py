@@ -8,6 +8,7 @@ from contextlib import contextmanager
 from pathlib import Path
 
 from rrdns.model.settings import DEFAULT_STATE_DIRECTORY
+from rrdns.process.ownership import owned_by_root
 
 _log = logging.getLogger("rrdns.store")
 
@@ -36,9 +37,10 @@ def open_directory(directory: str | None) -> Path | None:
 
 def unwritable_message(directory: Path, error: OSError) -> str:
     """Return the cause and the remedy for a state directory that cannot be written."""
+    remedy = owned_by_root(directory) if isinstance(error, PermissionError) else None
+    usual = "create the directory and let this user write to it, or set it to null to save no state"
     return (
-        f"cannot write to server.state_directory {directory}: {error.strerror}; create the"
-        " directory and let this user write to it, or set it to null to save no state"
+        f"cannot write to server.state_directory {directory}: {error.strerror}; {remedy or usual}"
     )
 
 

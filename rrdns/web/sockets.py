@@ -13,6 +13,7 @@ from pathlib import Path
 
 from rrdns.model.endpoints import Endpoint
 from rrdns.model.errors import StartError
+from rrdns.process.ownership import owned_by_root
 
 CONTROL_MODE = 0o660
 BACKLOG = 128
@@ -172,7 +173,8 @@ def _is_answered(path: Path) -> bool:
 
 
 def _unix_error(path: Path, error: OSError) -> StartError:
+    remedy = owned_by_root(path.parent) if isinstance(error, PermissionError) else None
     return StartError(
         f"cannot create the control socket {path}: {error.strerror or error};"
-        " set server.control to another path"
+        f" {remedy or 'set server.control to another path'}"
     )
