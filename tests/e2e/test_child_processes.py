@@ -36,10 +36,10 @@ import os
 from rrdns.process.worker_process import WorkerProcess
 
 kill_and_wait = f'''
-import os, select
-server = os.pidfd_open({os.getpid()})
+import os, time
 os.kill({os.getpid()}, 9)
-select.select([server], [], [])
+while os.getppid() == {os.getpid()}:
+    time.sleep(0.01)
 '''
 WorkerProcess().call(exec, kill_and_wait)
 """

@@ -14,12 +14,12 @@ import importlib
 import io
 import json
 import os
-import select
 import signal
 import socket
 import subprocess
 import sys
 import threading
+import time
 from contextlib import suppress
 from functools import cache
 from pathlib import Path
@@ -92,6 +92,7 @@ _IN_NAMESPACE = ["ip", "netns", "exec"]
 _CLONE_NEWNET = 0x40000000
 # This file also runs as a script, which cannot import `support.waiting` at this point.
 _DEADLINE_SECONDS = 120.0
+_LONGEST_PAUSE_SECONDS = 0.01
 
 
 def prelude(code):
@@ -231,14 +232,17 @@ class Forked:
         return self.returncode
 
     def wait(self, timeout=_DEADLINE_SECONDS):
-        if self.poll() is None:
-            ended = os.pidfd_open(self.pid)
-            try:
-                if not select.select([ended], [], [], timeout)[0]:
-                    raise subprocess.TimeoutExpired(self.args, timeout)
-            finally:
-                os.close(ended)
-        return self.poll()
+        # Poll, as Popen does: not every build of Python has `os.pidfd_open`.
+        deadline, pause = (
+            time.monotonic() + (_DEADLINE_SECONDS if timeout is None else timeout),
+            0.001,
+        )
+        while self.poll() is None:
+            if time.monotonic() > deadline:
+                raise subprocess.TimeoutExpired(self.args, timeout)
+            time.sleep(pause)
+            pause = min(2 * pause, _LONGEST_PAUSE_SECONDS)
+        return self.returncode
 
     def send_signal(self, number):
         if self.poll() is None:
@@ -280,15 +284,23 @@ def _compiled(path):
 
 def _serve(link):
     """Fork for each request; return in the fork, ready to run the command."""
+    running = set()
     while True:
         data, descriptors, _, _ = socket.recv_fds(link, 1 << 20, 16)
         if not data:
+            # The tests have ended. Leave no server behind, even if a test failed to stop one.
+            for pid in running:
+                with suppress(ProcessLookupError):
+                    os.killpg(pid, signal.SIGKILL)
             os._exit(0)
         request = json.loads(data)
         if "pid" in request:
             pid, status = os.waitpid(request["pid"], os.WNOHANG)
+            running.discard(pid)
             link.send(json.dumps(os.waitstatus_to_exitcode(status) if pid else None).encode())
-        elif not os.fork():
+        elif pid := os.fork():
+            running.add(pid)
+        else:
             # The fork itself replies, once its process group exists: the test may kill it at once.
             os.setsid()
             link.send(json.dumps(os.getpid()).encode())

@@ -1,8 +1,8 @@
 """Tests the warnings that root gets about files that the service user cannot read."""
 
 import os
-import pwd
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 
@@ -10,10 +10,17 @@ from rrdns.cli import file_permissions as configreaders
 
 
 @pytest.fixture
-def files(tmp_path: Path) -> list[str]:
-    for parent in (tmp_path, *tmp_path.parents):
-        if parent.stat().st_uid == os.geteuid() and not parent.stat().st_mode & 1:
-            parent.chmod(0o711)
+def files(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> list[str]:
+    """Files of the user "owner". Only the permissions in `tmp_path` count, not those above it."""
+    may, above = configreaders._may, tmp_path.resolve().parents
+    monkeypatch.setattr(configreaders, "_may", lambda path, *who: path in above or may(path, *who))
+    users = {
+        name: SimpleNamespace(pw_uid=os.getuid() + offset, pw_gid=tmp_path.stat().st_gid + offset)
+        for name, offset in (("owner", 0), ("nobody", 1))
+    }
+    monkeypatch.setattr(configreaders, "pwd", SimpleNamespace(getpwnam=users.__getitem__))
+    monkeypatch.setattr(os, "getgrouplist", lambda _name, group: [group])
+    tmp_path.chmod(0o711)
     for name, mode in (("open", 0o644), ("closed", 0o600), ("shared", 0o640)):
         (tmp_path / name).write_text("x")
         (tmp_path / name).chmod(mode)
@@ -29,7 +36,7 @@ def test_files_that_a_user_cannot_read_are_reported(
 ) -> None:
     monkeypatch.setattr(os, "geteuid", lambda: 0)
     assert _told(files, "nobody") == ["closed", "shared"]
-    assert _told(files, pwd.getpwuid(os.getuid()).pw_name) == []
+    assert _told(files, "owner") == []
     # A user that does not exist yet (systemd creates it at startup) belongs to no group.
     assert _told(files, "nobody-has-this-name") == ["closed", "shared"]
     group = Path(files[2]).stat().st_gid
