@@ -9,7 +9,7 @@ import os
 import queue
 import threading
 from collections.abc import Callable
-from concurrent.futures import Future
+from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import suppress
 from functools import partial
 from typing import Any, ParamSpec, TypeVar
@@ -104,6 +104,25 @@ async def in_background(work: Callable[P, T], *args: P.args, **kwargs: P.kwargs)
         return work(*args, **kwargs)
 
     return await run_in_thread(run)
+
+
+class ThreadPool(ThreadPoolExecutor):
+    """An executor for `asyncio.to_thread` whose work queues up while no thread can be started.
+
+    The standard one raises RuntimeError instead, which ends the task that called it.
+    """
+
+    def __init__(self) -> None:
+        super().__init__()
+        # Start the first thread now, so that there is always one to take the queued work.
+        self.submit(int).result()
+
+    def _adjust_thread_count(self) -> None:
+        try:
+            super()._adjust_thread_count()
+        except RuntimeError as error:
+            if not (self._threads and is_thread_shortage(error)):
+                raise
 
 
 class TimeoutRunner:

@@ -233,10 +233,8 @@ class Forked:
 
     def wait(self, timeout=_DEADLINE_SECONDS):
         # Poll, as Popen does: not every build of Python has `os.pidfd_open`.
-        deadline, pause = (
-            time.monotonic() + (_DEADLINE_SECONDS if timeout is None else timeout),
-            0.001,
-        )
+        deadline = time.monotonic() + (_DEADLINE_SECONDS if timeout is None else timeout)
+        pause = 0.001
         while self.poll() is None:
             if time.monotonic() > deadline:
                 raise subprocess.TimeoutExpired(self.args, timeout)

@@ -90,5 +90,6 @@ async def test_failed_thread_is_reported(watch, caplog):
 
 async def test_failed_task_of_a_running_server_is_in_its_status(stage, monkeypatch):
     monkeypatch.setattr("rrdns.service.first_address_counts._SECONDS", "no number")
-    await stage.start()
-    await until(lambda: stopped("sample", "TypeError") in stage.service.view().troubles)
+    stage.write("127.0.28.1", check="none")
+    async with stage.running() as service:
+        await until(lambda: stopped("sample", "TypeError") in service.view().troubles)

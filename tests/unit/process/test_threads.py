@@ -7,7 +7,13 @@ import threading
 import pytest
 from support.waiting import until, wait_until
 
-from rrdns.process.threads import TimeoutRunner, in_background, is_waiting_for_thread, run_in_thread
+from rrdns.process.threads import (
+    ThreadPool,
+    TimeoutRunner,
+    in_background,
+    is_waiting_for_thread,
+    run_in_thread,
+)
 
 
 async def test_the_result_or_the_error_comes_back() -> None:
@@ -79,3 +85,15 @@ def test_runner_works_after_its_thread_could_not_be_started(monkeypatch):
             runner.run(60, int, "1")
     assert runner.run(60, int, "2") == 2
     runner.close()
+
+
+def test_pool_queues_work_while_no_thread_can_be_started(monkeypatch):
+    release = threading.Event()
+    with ThreadPool() as pool:
+        monkeypatch.setattr(threading.Thread, "start", refuse_threads)
+        busy = pool.submit(release.wait, 60)
+        queued = [pool.submit(int, text) for text in "123"]
+        release.set()
+    assert [each.result() for each in (busy, *queued)] == [True, 1, 2, 3]
+    with pytest.raises(RuntimeError):
+        ThreadPool()
