@@ -18,7 +18,9 @@ class HeloName:
         name = socket.gethostname()
         self.text = name if is_full_name(name) else None
         if self.text is None:
-            threading.Thread(target=self._learn, daemon=True).start()
+            # If no thread can be started, the probes go on without the name.
+            with suppress(RuntimeError):
+                threading.Thread(target=self._learn, name="host-name", daemon=True).start()
 
     def _learn(self) -> None:
         self.text = full_host_name()

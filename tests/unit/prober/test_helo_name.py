@@ -30,3 +30,12 @@ def test_a_short_name_is_completed_by_a_resolver_that_may_be_slow(
     assert name.text is None
     answered.set()
     wait_until(lambda: name.text == "mx.example.com", 60, "the name")
+
+
+def test_a_lack_of_threads_leaves_the_name_unknown(monkeypatch: pytest.MonkeyPatch) -> None:
+    def refuse(_thread: threading.Thread) -> None:
+        raise RuntimeError("can't start new thread")
+
+    monkeypatch.setattr(socket, "gethostname", lambda: "mx")
+    monkeypatch.setattr(threading.Thread, "start", refuse)
+    assert HeloName().text is None
