@@ -88,4 +88,7 @@ def _has_unretrieved_exception(task: asyncio.Task[Any]) -> bool:
 def _name_of(task: asyncio.Task[Any]) -> str:
     """Return a task's name, or its coroutine's if asyncio has only numbered the task."""
     name = task.get_name()
-    return getattr(task.get_coro(), "__qualname__", name) if name.startswith("Task-") else name
+    # With a task factory, Python 3.13 names an unnamed task "None".
+    if name == "None" or name.startswith("Task-"):
+        return getattr(task.get_coro(), "__qualname__", name)
+    return name

@@ -171,6 +171,7 @@ async def test_verdicts_lapse_while_there_is_no_checker(
 
     monkeypatch.setattr(module, "spawn_checker", fails)
     monkeypatch.setattr(module, "_POLL_SECONDS", 0.01)
+    monkeypatch.setattr(module, "_STARTING_POLLS", 1_000_000)
     monkeypatch.setattr(module, "_AGAIN_SECONDS", 0.01)
     monkeypatch.setattr(module, "expired", _lapse)
     async with checking(peers, TWO) as (checks, _):
