@@ -12,7 +12,6 @@ import socket
 import sys
 import time
 from collections.abc import Callable, Iterator
-from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 from functools import partial
 
@@ -27,6 +26,7 @@ from rrdns.process.memory import give_back_large_blocks
 from rrdns.process.shutdown import ending_in_time
 from rrdns.process.signals import acting_on_signals
 from rrdns.process.systemd import SystemdNotifier
+from rrdns.process.threads import ThreadPool
 from rrdns.selection.overrides import OverrideRequest, OverrideResult
 from rrdns.service import serials
 from rrdns.service.accepted import AcceptedConfiguration
@@ -79,7 +79,7 @@ async def serve(
     """
     sys.setswitchinterval(_SWITCH_SECONDS)
     give_back_large_blocks()
-    with ending_in_time(_STOP_SECONDS) as end_soon, ThreadPoolExecutor() as threads:
+    with ending_in_time(_STOP_SECONDS) as end_soon, ThreadPool() as threads:
         # Use our own executor, so that the shutdown time limit also covers the wait for threads
         # that hang on a disk or a resolver.
         asyncio.get_running_loop().set_default_executor(threads)

@@ -10,6 +10,7 @@ from rrdns.features.primaries.transfers import Fault, TransferError
 from rrdns.features.primaries.zone_state import PrimaryZone
 from rrdns.model.names import Name
 from rrdns.process.loop_thread import EventLoopThread
+from rrdns.process.threads import THREAD_SHORTAGE, is_thread_shortage
 
 _AT_ONCE = 10
 # After the primaries were unreachable, fail their transfers at once for this long instead of
@@ -89,7 +90,15 @@ class PrimaryFetches:
     async def _on_loop_thread(
         self, fetching: Coroutine[None, None, TransferResult]
     ) -> TransferResult:
-        if self._loop_thread is None:
-            self._loop_thread = EventLoopThread("transfers", lambda _: None)
-            await self._loop_thread.start()
-        return await self._loop_thread.run(fetching)
+        try:
+            if self._loop_thread is None:
+                thread = EventLoopThread("transfers", lambda _: None)
+                await thread.start()
+                self._loop_thread = thread
+            return await self._loop_thread.run(fetching)
+        except RuntimeError as error:
+            if not is_thread_shortage(error):
+                raise
+            # The zone is tried again after its retry interval.
+            fetching.close()
+            raise PrimariesUnreachableError(THREAD_SHORTAGE) from None
