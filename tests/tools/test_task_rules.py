@@ -23,6 +23,9 @@ RETURN_FUTURES = {"start_thread", "run_coroutine_threadsafe", "run_in_executor",
 
 
 def bypasses(module: str, source: str) -> Iterator[str]:
+    # Parsing every module would take seconds.
+    if not any(word.removesuffix(")") in source for word in (*OWNERS, *RETURN_FUTURES)):
+        return
     for node in ast.walk(ast.parse(source)):
         match node:
             case ast.Expr(value=ast.Call(func=ast.Attribute(attr=name) | ast.Name(id=name))):

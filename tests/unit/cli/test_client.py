@@ -15,7 +15,8 @@ from rrdns.model.errors import ControlError, NotRunningError, RefusedError, Unre
 def test_the_socket_is_found_next_to_an_invalid_configuration(tmp_path: Path) -> None:
     path = tmp_path / "rrdns.yaml"
     path.write_text("server: {control: here.sock, control_group: admins, odd: 1}\nnodes: 3\n")
-    assert client.find_server(str(path)) == (str(path), str(tmp_path / "here.sock"), "admins")
+    found = client.find_server(str(path))
+    assert found == client.Server(str(path), str(tmp_path / "here.sock"), "admins")
     path.write_text("server: {control: null}\n")
     assert client.find_server(str(path)).group is None
     with pytest.raises(UnreadableError, match="No such file"):
