@@ -192,7 +192,7 @@ class Batch:
             if self._family is Family.IPV4:
                 controls[at : at + 4] = b"\0\0\0\0"
                 local, destination = controls[at + 4 : at + 8], controls[at + 8 : at + 12]
-                if local == b"\0\0\0\0":
+                if not any(local):
                     # The datagram was queued before IP_PKTINFO was set. If its destination is a
                     # group, the kernel refuses to send the reply from that address.
                     controls[at + 4 : at + 8] = destination
