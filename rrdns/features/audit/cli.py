@@ -28,6 +28,7 @@ from rrdns.model.names import Name, to_text
 EXIT_FINDINGS = 1
 EXIT_LOOKUP_FAILED = 2
 COLUMNS = ("domain", "code", "severity", "text", "seen")
+_PROGRESS_START = b'{"domain": '
 
 
 class Resolver(click.ParamType[Endpoint]):
@@ -122,7 +123,7 @@ def audit(
         first, *more = system_resolvers() if named is None else (named,)
         per_second = rate or settings.queries_per_second
         terms = SurveySettings(first, per_second, settings.spf_include, recheck, tuple(more))
-    results = {} if resume is None else _resumed(resume, wanted)
+        results = {} if resume is None else _resumed(resume, wanted)
     subjects = (Subject(*pair) for pair in wanted.items() if pair[0] not in results)
     with contextlib.ExitStack() as stack:
         keep = _report_writer(stack, resume)
@@ -142,7 +143,7 @@ def audit(
         except KeyboardInterrupt:
             stack.close()
             _show([results[domain] for domain in wanted if domain in results], form)
-            hint = "" if resume else "; use --resume FILE to continue an interrupted audit"
+            hint = "" if resume else "; only an audit started with --resume FILE can be continued"
             click.echo(f"interrupted after {len(results)} of {len(wanted)} domains{hint}", err=True)
             sys.exit(EXIT_INTERRUPTED)
     if resume is not None:
@@ -166,15 +167,27 @@ def _beginning() -> Iterator[None]:
 
 
 def _resumed(file: str, wanted: Mapping[Name, Expected]) -> dict[Name, Document]:
-    """Return the findings of an interrupted audit."""
+    """Return the findings of an interrupted audit, and create the file if it is missing.
+
+    Raises RrdnsError if the file has other content, because a complete audit deletes the file.
+    """
+    try:
+        with Path(file).open("a+b") as opened:
+            opened.seek(0)
+            content = opened.read()
+    except OSError as error:
+        raise RrdnsError(f"cannot save the progress in {file}: {error.strerror}") from None
+    if not _PROGRESS_START.startswith(content[: len(_PROGRESS_START)]):
+        raise RrdnsError(
+            f"{file} is not the progress file of an audit: give --resume the name of a new file"
+        )
     names = {to_text(domain).removesuffix("."): domain for domain in wanted}
     results = {}
-    with contextlib.suppress(FileNotFoundError):
-        for line in Path(file).read_text(encoding="utf-8").splitlines():
-            # The progress file's last line may be incomplete if the audit was interrupted.
-            with contextlib.suppress(ValueError, KeyError, TypeError):
-                document = json.loads(line)
-                results[names[document["domain"]]] = document
+    for line in content.splitlines():
+        # The progress file's last line may be incomplete if the audit was interrupted.
+        with contextlib.suppress(ValueError, KeyError, TypeError):
+            document = json.loads(line)
+            results[names[document["domain"]]] = document
     return results
 
 

@@ -64,3 +64,32 @@ def test_progress_is_shown_on_a_terminal(monkeypatch: pytest.MonkeyPatch) -> Non
     with ExitStack() as stack:
         audit._progress(stack, 4, 1)()
     assert quiet.getvalue() == ""
+
+
+def test_resume_never_deletes_another_file(rrdns: Rrdns, tmp_path: Path) -> None:
+    customers = tmp_path / "customers.txt"
+    customers.write_text("shop.test\n")
+    with fake_resolver(*RECORDS) as resolver:
+        words = ("audit", "shop.test", "--resolver", str(resolver.endpoint), "--recheck", "0")
+        done = rrdns(*words, "--resume", str(customers))
+        unwritable = rrdns(*words, "--resume", str(tmp_path / "missing" / "progress"))
+    assert (done.exit_code, unwritable.exit_code) == (2, 2)
+    assert "is not the progress file of an audit" in done.stderr
+    assert customers.read_text() == "shop.test\n"
+    assert "cannot save the progress" in unwritable.stderr
+
+
+@pytest.mark.parametrize(
+    ("content", "exit_code"),
+    [("", 1), ('{"dom', 1), ('{"domain": "shop.test", "findings": []}\n{"dom', 0)],
+)
+def test_resume_uses_the_complete_lines(
+    rrdns: Rrdns, tmp_path: Path, content: str, exit_code: int
+) -> None:
+    progress = tmp_path / "progress"
+    progress.write_text(content)
+    with fake_resolver(*RECORDS) as resolver:
+        asked = ("--resolver", str(resolver.endpoint), "--rate", "10000", "--recheck", "0")
+        done = rrdns("audit", "shop.test", *asked, "--resume", str(progress))
+    assert done.exit_code == exit_code
+    assert not progress.exists()
