@@ -164,7 +164,7 @@ class DomainInspector:
         """Return a domain's NS and DS records as published in the parent zone.
 
         A resolver returns the child's own NS records, so the parent's servers are queried directly.
-        If none responds, the resolver's answer is used instead.
+        If none answers, the resolver's answer is used instead.
         """
         servers = await self._parents.get(parent_of(domain))
         # Pick the first server by domain name, to spread the load over the registry's servers.
@@ -177,7 +177,10 @@ class DomainInspector:
                 # This server hosts both the parent and the child zone, and answered from the child.
                 return frozenset(rdata for rdata, _ in below), await self._rdatas(domain, DS)
             names = frozenset(rdata for rdata, _ in records(reply, NS, domain, authority=True))
-            return names, tuple(rdata for rdata, _ in records(reply, DS, domain, authority=True))
+            # A refusal from a lame server or a firewall says nothing about the domain.
+            if names or reply.authoritative:
+                ds = records(reply, DS, domain, authority=True)
+                return names, tuple(rdata for rdata, _ in ds)
         names = frozenset(await self._rdatas(domain, NS))
         return names, await self._rdatas(domain, DS) if names else ()
 

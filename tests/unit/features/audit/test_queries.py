@@ -13,7 +13,7 @@ from rrdns.features.audit.expected import Exchange, Expected
 from rrdns.features.audit.observed import Observed, Outcome
 from rrdns.features.audit.queries import DomainInspector, parent_of
 from rrdns.model.names import ROOT, Name, from_text
-from rrdns.model.rrtypes import MX, NOERROR, SOA
+from rrdns.model.rrtypes import MX, NOERROR, REFUSED, SOA
 
 MX1 = from_text("mx1.example.com.")
 EXPECTED = Expected((Exchange(10, MX1),), frozenset({MX1}))
@@ -114,3 +114,21 @@ async def test_an_mx_name_has_no_address_only_if_its_zone_says_so(monkeypatch, h
 
     monkeypatch.setattr(DnsClient, "query", answer)
     assert (await _look()).unresolved == unresolved
+
+
+@pytest.mark.parametrize(
+    ("reply", "delegation"),
+    [
+        (Reply(REFUSED, [], []), {from_text("ns1.example.com.")}),
+        (Reply(NOERROR, [], []), {from_text("ns1.example.com.")}),
+        (Reply(NOERROR, [], [], authoritative=True), set()),
+    ],
+)
+async def test_only_an_authoritative_parent_can_deny_a_delegation(monkeypatch, reply, delegation):
+    async def answer(*_):
+        return reply
+
+    monkeypatch.setattr(DnsClient, "query_server", answer)
+    parent = ("test. 60 NS ns.test.", "ns.test. 60 A 127.0.0.9")
+    seen = await _look(*parent, "shop.test. 60 NS ns1.example.com.")
+    assert seen.delegation == delegation
