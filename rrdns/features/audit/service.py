@@ -15,20 +15,23 @@ from asyncio.subprocess import PIPE
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from itertools import chain, groupby, islice
 from pathlib import Path
-from typing import TYPE_CHECKING, cast
+from typing import TYPE_CHECKING, TypeAlias, cast
 
 from rrdns.config.files.reading import read_bytes
 from rrdns.features.audit.model import AUDIT, AuditSettings
 from rrdns.features.audit.store import AuditFile
 from rrdns.features.audit.web import Audit, metrics
+from rrdns.model.default_profile import default_profile
 from rrdns.model.endpoints import Endpoint
-from rrdns.model.errors import Problem
+from rrdns.model.errors import Problem, RrdnsError, UnreadableError
 from rrdns.model.names import Name
 from rrdns.model.settings import Config
+from rrdns.model.texts import printable
 from rrdns.service.component import Component
 from rrdns.service.features import Context
 from rrdns.service.publisher import Publisher
 from rrdns.store.saver import Saver
+from rrdns.web.concerns import Concern, Level
 from rrdns.web.feature_status import FeatureStatus
 
 if TYPE_CHECKING:
@@ -46,6 +49,9 @@ _FIRST_SECONDS = 60.0
 _RETRY_SECONDS = 600.0
 _DOMAINS_AT_ONCE = 1000
 _LINE_BYTES = 1 << 20
+_REASON_CHARACTERS = 300
+
+_Batches: TypeAlias = "Iterator[tuple[Expected, Sequence[Name]]]"
 
 
 def create(context: Context) -> "Audits":
@@ -64,13 +70,18 @@ class Audits(Component):
         self._collector: Collector | None = None
         self._settings = AUDIT.of(publisher.config)
         self._changed = asyncio.Event()
+        # Why the last audit failed, until a later one gives its first result.
+        self._failure: str | None = None
 
     @property
     def audit(self) -> Audit:
         """The audit state for the HTTP endpoints; any thread may read it."""
         collector = self._collector
         done = None if collector is None else collector.done
-        return Audit(self._settings.resolver is not None, self._report, done)
+        if self._settings.resolver is None:
+            # Withhold the last report, or its alerts would stay active until a restart.
+            return Audit(done=done)
+        return Audit(True, self._report, done)
 
     async def start(self, stack: contextlib.AsyncExitStack) -> None:
         """Load the last audit, and start the next one when it is due."""
@@ -90,8 +101,12 @@ class Audits(Component):
         stack.push_async_callback(stop)
 
     def status(self) -> FeatureStatus:
-        """Return the metrics of the last audit."""
-        return FeatureStatus(metrics=metrics(self._report))
+        """Return the metrics of the last complete audit, and a warning while audits fail."""
+        audit, concerns = self.audit, []
+        if audit.wanted and self._failure is not None:
+            reason = printable(self._failure, _REASON_CHARACTERS)
+            concerns.append(Concern(Level.WARNING, f"the audit cannot run: {reason}"))
+        return FeatureStatus(concerns=concerns, metrics=metrics(audit.report))
 
     def adopt(self, config: Config) -> None:
         """Apply a new configuration; a running audit finishes with the old settings."""
@@ -109,10 +124,14 @@ class Audits(Component):
                 continue
             if self._settings.resolver is not None:
                 try:
-                    retry = not await self._audit(self._settings.resolver)
-                except Exception:
+                    self._failure = await self._audit(self._settings.resolver)
+                except RrdnsError as error:
+                    _log.error("event=audit_failed: %s", error)
+                    self._failure = str(error)
+                except Exception as error:
                     _log.exception("event=audit_failed")
-                    retry = True
+                    self._failure = f"{type(error).__name__}: {error}"
+                retry = self._failure is not None
 
     def _wait_seconds(self) -> float | None:
         """Return the time until the next audit, None if there are no audits."""
@@ -123,11 +142,12 @@ class Audits(Component):
 
     # --- running one audit ------------------------------------------------------------------------
 
-    async def _audit(self, resolver: Endpoint) -> bool:
-        """Audit all domains; return False if the audit could not be completed."""
+    async def _audit(self, resolver: Endpoint) -> str | None:
+        """Audit all domains; return why the subprocess failed, or None. Raises UnreadableError."""
         from rrdns.features.audit.report import Collector, allowed
 
-        self._collector = collector = Collector(time.time())
+        exceptions = await asyncio.to_thread(self._exceptions)
+        batches = await asyncio.to_thread(self._subjects)
         process = await asyncio.create_subprocess_exec(
             *_SURVEY,
             stdin=PIPE,
@@ -139,10 +159,11 @@ class Audits(Component):
         stdin = cast("asyncio.StreamWriter", process.stdin)
         stdout = cast("asyncio.StreamReader", process.stdout)
         stderr = cast("asyncio.StreamReader", process.stderr)
-        feeding = asyncio.create_task(self._feed(stdin, resolver), name="audit-feed")
+        feeding = asyncio.create_task(self._feed(stdin, resolver, batches), name="audit-feed")
+        self._collector = collector = Collector(time.time())
         try:
-            exceptions = await asyncio.to_thread(self._exceptions)
             async for line in stdout:
+                self._failure = None
                 collector.add(allowed(exceptions, json.loads(line)))
             error_output = (await stderr.read()).decode(errors="replace").strip()
             status = await process.wait()
@@ -158,7 +179,8 @@ class Audits(Component):
             _log.error(
                 "event=audit_failed status=%d domains=%d: %s", status, collector.done, error_output
             )
-            return False
+            # The last line of a traceback names the exception.
+            return error_output.rpartition("\n")[2] or f"its process ended with status {status}"
         self._report = report = collector.report(time.time())
         if self._saver is not None:
             self._saver.note_change()
@@ -167,29 +189,35 @@ class Audits(Component):
             report.domains,
             report.domains_with_findings,
         )
-        return True
+        return None
 
-    async def _feed(self, stdin: asyncio.StreamWriter, resolver: Endpoint) -> None:
+    async def _feed(
+        self, stdin: asyncio.StreamWriter, resolver: Endpoint, batches: _Batches
+    ) -> None:
         """Send the domains to the audit subprocess, which reads them as fast as it audits them."""
         terms = _terms(resolver, self._settings)
         with contextlib.suppress(ConnectionError), contextlib.closing(stdin):
             stdin.write(pickle.dumps(terms))
-            for piece in await asyncio.to_thread(self._subjects):
+            for piece in batches:
                 stdin.write(pickle.dumps(piece))
                 await stdin.drain()
 
-    def _subjects(self) -> "Iterator[tuple[Expected, Sequence[Name]]]":
+    def _subjects(self) -> _Batches:
         """Return all domains in batches, with their expected records."""
         from rrdns.features.audit.expected import expected, expected_of_zones
 
         config = self._publisher.config
         wanted = {name: expected(config, profile) for name, profile in config.profiles.items()}
-        default = next(iter(wanted.values()), None) or expected(config, None)
+        default = wanted.get(default_profile(config.profiles) or "") or expected(config, None)
         listed = _listed(self._settings.domains_file, config.profiles)
         subjects = chain(
             ((domain, wanted[profile.name]) for domain, profile in config.domains.items()),
             expected_of_zones(config, wanted),
-            ((domain, wanted.get(name or "", default)) for domain, name in listed.items()),
+            (
+                (domain, wanted.get(name or "", default))
+                for domain, name in listed.items()
+                if config.profile_of(domain) is None
+            ),
         )
         return _in_pieces(subjects)
 
@@ -211,9 +239,7 @@ def _terms(resolver: Endpoint, settings: AuditSettings) -> "SurveySettings":
     return SurveySettings(resolver, settings.queries_per_second, settings.spf_include)
 
 
-def _in_pieces(
-    subjects: "Iterable[tuple[Name, Expected]]",
-) -> "Iterator[tuple[Expected, Sequence[Name]]]":
+def _in_pieces(subjects: "Iterable[tuple[Name, Expected]]") -> _Batches:
     subjects = iter(subjects)
     while piece := list(islice(subjects, _DOMAINS_AT_ONCE)):
         for wanted, group in groupby(piece, key=lambda subject: subject[1]):
@@ -229,14 +255,17 @@ def _listed(file: str | None, profiles: Collection[str]) -> Mapping[Name, str | 
 
 
 def _file_bytes(file: str | None) -> bytes:
-    """Return the file's contents, or empty bytes if it cannot be read."""
+    """Return the file's contents, or empty bytes for None.
+
+    Raises UnreadableError, because a report without the file's domains would clear their findings.
+    """
     if file is None:
         return b""
     try:
         return read_bytes(file)
     except OSError as error:
         _log.warning("event=audit_file_unread file=%s: %s", file, error)
-        return b""
+        raise UnreadableError(f"cannot read {file}: {error.strerror}") from None
 
 
 def _log_problems(problems: Iterable[Problem]) -> None:

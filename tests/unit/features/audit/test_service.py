@@ -1,6 +1,7 @@
 """Background audits, with a real subprocess that queries a fake resolver on loopback."""
 
 import sys
+import time
 from contextlib import AsyncExitStack
 from dataclasses import replace
 from pathlib import Path
@@ -13,10 +14,12 @@ from support.worlds.configurations import with_section
 from rrdns.config.files.loader import load
 from rrdns.features.audit import service as audit_module
 from rrdns.features.audit.model import AUDIT, AuditSettings
+from rrdns.features.audit.report import Report
 from rrdns.features.audit.service import Audits
 from rrdns.features.audit.store import AuditFile
 from rrdns.model.settings import Config
 from rrdns.service.publisher import Publisher
+from rrdns.web.concerns import Level
 
 CONFIGURATION = """\
 nodes: {server1: {primary: 192.0.2.11}}
@@ -110,6 +113,11 @@ async def test_a_resolver_that_is_away_costs_the_audit_alone(
         await part.start(stack)
         await until(lambda: "event=audit_failed status=2" in caplog.text, "a failed audit")
         assert part.audit.report is None
+        (concern,) = part.status().concerns
+        assert concern.level is Level.WARNING
+        assert concern.text.startswith(f"the audit cannot run: the resolver {gone} does not answer")
+        part.adopt(config)
+        assert not part.status().concerns
 
 
 async def test_an_error_is_reported_and_ends_only_the_audit(
@@ -126,3 +134,49 @@ async def test_an_error_is_reported_and_ends_only_the_audit(
             assert part.audit.report is None
             monkeypatch.setattr(part, "_subjects", subjects)
             await until(lambda: part.audit.report is not None, "the next audit")
+
+
+@pytest.mark.usefixtures("config")
+async def test_listed_domains_use_the_default_profile_and_are_audited_once(tmp_path: Path) -> None:
+    parked = "profiles: {parked: {nameservers: [ns1.example.com.], mx: none}, "
+    (tmp_path / "rrdns.yaml").write_text(CONFIGURATION.replace("profiles: {", parked))
+    (tmp_path / "more.txt").write_text("more.test\nslow.test\nwaiting.test\n")
+    with fake_resolver(*RECORDS) as resolver:
+        config = _with(load(tmp_path / "rrdns.yaml").config, resolver=resolver.endpoint)
+        part = Audits(Publisher(config), lambda: None)
+        async with AsyncExitStack() as stack:
+            await part.start(stack)
+            await until(lambda: part.audit.report is not None, "the first audit")
+    report = part.audit.report
+    assert report is not None
+    assert (report.domains, report.counts) == (5, {"ttl": 2})
+
+
+async def test_an_unreadable_list_is_not_audited_as_an_empty_one(
+    config: Config, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(audit_module, "_RETRY_SECONDS", 0.05)
+    (tmp_path / "more.txt").rename(tmp_path / "moved.txt")
+    with fake_resolver(*RECORDS) as resolver:
+        part = Audits(Publisher(_with(config, resolver=resolver.endpoint)), lambda: None)
+        async with AsyncExitStack() as stack:
+            await part.start(stack)
+            await until(lambda: bool(part.status().concerns), "a failed audit")
+            assert f"cannot read {tmp_path}/more.txt" in part.status().concerns[0].text
+            assert part.audit.report is None
+            (tmp_path / "moved.txt").rename(tmp_path / "more.txt")
+            await until(lambda: part.audit.report is not None, "the next audit")
+            assert not part.status().concerns
+
+
+async def test_turning_audits_off_clears_their_metrics(config: Config, tmp_path: Path) -> None:
+    now = time.time()
+    AuditFile(tmp_path).save(Report(now, now, 1, 1, {"gone": 1}, []))
+    with fake_resolver() as resolver:
+        audited = _with(config, resolver=resolver.endpoint)
+        part = Audits(Publisher(audited), lambda: AuditFile(tmp_path))
+        async with AsyncExitStack() as stack:
+            await part.start(stack)
+            assert all(list(each.samples()) for each in part.status().metrics)
+            part.adopt(config)
+            assert not any(list(each.samples()) for each in part.status().metrics)
