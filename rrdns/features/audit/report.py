@@ -41,12 +41,6 @@ def allowed(exceptions: Exceptions, entry: Document) -> Document:
     return {**entry, "findings": findings}
 
 
-def confirmed(first: Iterable[Finding], second: Iterable[Finding]) -> tuple[Finding, ...]:
-    """Return the findings of `second` whose code is also in `first`, dropping transient ones."""
-    before = {finding.code for finding in first}
-    return tuple(finding for finding in second if finding.code in before)
-
-
 def summary(entries: Iterable[Document]) -> dict[str, int]:
     """Return the number of domains by code, the worst code first."""
     counts = Counter(finding["code"] for each in entries for finding in each["findings"])

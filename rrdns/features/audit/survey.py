@@ -10,7 +10,6 @@ from rrdns.features.audit.codes import Code, Finding
 from rrdns.features.audit.expected import Expected
 from rrdns.features.audit.findings import judge
 from rrdns.features.audit.queries import DomainInspector
-from rrdns.features.audit.report import confirmed
 from rrdns.model.endpoints import Endpoint
 from rrdns.model.names import Name
 
@@ -64,16 +63,19 @@ async def survey(subjects: Iterable[Subject], terms: SurveySettings, on_result: 
 async def _examine(
     subject: Subject, inspector: DomainInspector, terms: SurveySettings, on_result: Result
 ) -> None:
-    """Audit one domain; if it has findings, recheck later and report those that persist."""
+    """Audit one domain repeatedly, until each of its findings has been seen before.
 
-    async def look() -> tuple[Finding, ...]:
+    A finding that is new at a recheck is rechecked too. Otherwise one failed lookup would hide a
+    lasting problem, because the two results have nothing in common.
+    """
+    # BYPASS (senders can reach the mailbox provider directly) is never transient.
+    seen = {Code.BYPASS}
+    while True:
         observed = await inspector.inspect(subject.domain, subject.expected)
-        return judge(subject.domain, subject.expected, observed, terms.spf_include)
-
-    findings = await look()
-    # A BYPASS finding (senders can reach the mailbox provider directly) is never transient, so it
-    # needs no recheck.
-    if any(each.code is not Code.BYPASS for each in findings):
+        findings = judge(subject.domain, subject.expected, observed, terms.spf_include)
+        codes = {finding.code for finding in findings}
+        if codes <= seen:
+            break
+        seen |= codes
         await asyncio.sleep(terms.recheck_seconds)
-        findings = confirmed(findings, await look())
     on_result(subject.domain, findings)

@@ -6,7 +6,6 @@ from rrdns.features.audit.input_files import read_exceptions
 from rrdns.features.audit.report import (
     Collector,
     allowed,
-    confirmed,
     entry,
     summary,
     worst_first,
@@ -32,11 +31,9 @@ def test_the_text_of_records_does_nothing_to_a_terminal() -> None:
     assert finding["seen"] == "v=spf1 ?]0;x?"
 
 
-def test_exceptions_and_passing_troubles_are_left_out() -> None:
+def test_exceptions_are_left_out() -> None:
     exceptions, _ = read_exceptions(b"customer.test ttl", "")
     assert allowed(exceptions, entry(CUSTOMER, [GONE, TTL])) == entry(CUSTOMER, [GONE])
-    assert confirmed([GONE], [GONE, TTL]) == (GONE,)
-    assert confirmed([GONE], []) == ()
 
 
 def test_the_summary_and_the_list_begin_with_the_worst() -> None:

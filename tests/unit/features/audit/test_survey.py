@@ -1,6 +1,7 @@
 """Auditing many domains concurrently against a fake resolver on loopback."""
 
 import time
+from itertools import count
 
 import dns.message
 import dns.rrset
@@ -10,6 +11,8 @@ from support.servers.fake_resolver import FakeResolver, fake_resolver
 from rrdns.dns.client.resolver import ResolverUnavailableError
 from rrdns.features.audit.codes import Finding
 from rrdns.features.audit.expected import Exchange, Expected
+from rrdns.features.audit.observed import Observed, Outcome
+from rrdns.features.audit.queries import DomainInspector
 from rrdns.features.audit.survey import Subject, SurveySettings, survey
 from rrdns.model.names import Name, from_text, to_text
 
@@ -104,3 +107,19 @@ async def test_a_silent_resolver_says_nothing_about_domains(
         resolver.silent |= {".", "silent.test."}
         with pytest.raises(ResolverUnavailableError, match="does not answer: name another one"):
             await _codes(resolver, "silent.test.")
+
+
+@pytest.mark.parametrize("failing", [0, 1])
+async def test_a_failed_lookup_does_not_hide_a_lasting_problem(
+    monkeypatch: pytest.MonkeyPatch, failing: int
+) -> None:
+    inspect, attempts = DomainInspector.inspect, count()
+
+    async def unreliable(inspector: DomainInspector, domain: Name, expected: Expected) -> Observed:
+        if next(attempts) == failing:
+            return Observed(Outcome.FAILED, "no answer")
+        return await inspect(inspector, domain, expected)
+
+    monkeypatch.setattr(DomainInspector, "inspect", unreliable)
+    with fake_resolver("shop.test. 3600 MX 10 mail.other.test.") as resolver:
+        assert await _codes(resolver, "shop.test.") == {"shop.test.": {"mx-none-of-ours"}}
