@@ -288,3 +288,19 @@ async def test_the_documentations_queries_find_a_panels_domains(
             settings = {**queries[name], "url": running.url}
             lists = await listed(tmp_path, {"sql": settings})
             assert sorted(lists) == ["alias.test", "one.test"], (name, kind)
+
+
+async def test_a_password_may_have_any_character(running: Database, tmp_path: Path) -> None:
+    password = "schl\u00fcssel \u20ac"
+    is_postgresql = running.url.startswith("postgresql")
+    change = "alter user panel password '{}'" if is_postgresql else "set password = password('{}')"
+    (tmp_path / "password").write_text(password, encoding="utf-8")
+    settings = SqlQuery(
+        url=running.url, password_file=str(tmp_path / "password"), query="select 'a.test'"
+    )
+    with running.session() as execute:
+        execute(change.format(password))
+        try:
+            assert await SqlFetcher(settings).fetch() == {None: b"a.test\n"}
+        finally:
+            execute(change.format(PASSWORD))

@@ -150,7 +150,7 @@ class SqlFetcher(Fetcher):
         for rows in result.partitions(_ROWS):
             names: dict[str | None, list[Any]] = {}
             for row in rows:
-                profile = None if len(row) < 2 or row[1] is None else str(row[1])
+                profile = None if len(row) < 2 or row[1] is None else _text(row[1])
                 names.setdefault(profile, []).append(row[0])
             for profile, some in names.items():
                 piece = written_lines(some) + b"\n"
@@ -162,6 +162,11 @@ class SqlFetcher(Fetcher):
         """Call `on_change` for each NOTIFY on the channel; only PostgreSQL has that."""
         if self._query.listen is not None:
             await sqllisten.listen(self._url(), self._query.listen, on_change)
+
+
+def _text(value: object) -> str:
+    """Return a column's value as text; drivers return binary columns as bytes."""
+    return value.decode(errors="replace") if isinstance(value, bytes) else str(value)
 
 
 def _checked(size_bytes: int) -> int:

@@ -152,11 +152,15 @@ def _arguments(url: "URL", seconds: float) -> dict[str, Any]:
     kind = url.get_backend_name()
     if kind == "sqlite":
         return {"timeout": CONNECT_SECONDS}
+    defaults: dict[str, Any]
     if kind == "postgresql":
         # Set client_encoding: a database without an encoding would return bytes instead of text.
         defaults = {"connect_timeout": CONNECT_SECONDS, "client_encoding": "utf8", **_LIVELINESS}
     else:
         defaults = {"connect_timeout": CONNECT_SECONDS, "read_timeout": seconds + CONNECT_SECONDS}
+        if url.password and url.query.get("charset") != "latin1":
+            # PyMySQL would send the password in Latin-1, whatever the connection's character set.
+            defaults["password"] = url.password.encode()
     return {key: value for key, value in defaults.items() if key not in url.query}
 
 

@@ -4,7 +4,7 @@ import os
 import shutil
 import subprocess
 import tempfile
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from pathlib import Path
 
@@ -65,6 +65,12 @@ class Database:
         with self._engine.connect() as connection:
             for statement in statements:
                 connection.exec_driver_sql(statement)
+
+    @contextmanager
+    def session(self) -> Iterator[Callable[[str], object]]:
+        """Yield a function that executes SQL statements, all on one connection."""
+        with self._engine.connect() as connection:
+            yield connection.execution_options(no_parameters=True).exec_driver_sql
 
     def read(self, query: str) -> list[tuple[object, ...]]:
         """Return the rows of a query."""

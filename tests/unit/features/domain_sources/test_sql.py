@@ -45,6 +45,11 @@ async def test_the_first_column_and_the_profile_in_the_second(database: Path) ->
     }
 
 
+async def test_a_profile_may_be_in_a_binary_column(database: Path) -> None:
+    found = await _fetch(database, "select 'a.test', cast('parked' as blob)")
+    assert found == {"parked": b"a.test\n"}
+
+
 async def test_a_query_goes_out_as_it_stands(database: Path) -> None:
     query = "select name from domains where name like 'one%' and name <> ':colon'"
     assert await _fetch(database, query) == {None: b"one.test\n"}
