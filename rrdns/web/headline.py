@@ -121,8 +121,10 @@ def others(document: Status) -> Iterator[Concern]:
     for secondary in document["secondaries"]:
         notify = secondary["last_notify"]
         gets_notify = notify is None or notify["result"] == "ok"
-        if secondary["behind"] and (secondary.get("late") or not gets_notify):
-            text = f"the secondary {secondary['address']} is {standing(secondary)}"
+        is_stale = secondary["behind"] and (secondary.get("late") or not gets_notify)
+        if is_stale or secondary.get("refuses"):
+            verb = "is " if secondary["behind"] else ""
+            text = f"the secondary {secondary['address']} {verb}{standing(secondary)}"
             yield Concern(Level.WARNING, text)
     for one in document["other_servers"]:
         if one["state"] == "silent":

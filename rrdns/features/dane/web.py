@@ -90,12 +90,13 @@ def _table(compared: Iterable[_Compared]) -> Iterator[str]:
     rows = sorted(compared, key=lambda row: row.state is TlsaState.MATCH)
     if not rows:
         return
+    colours = {TlsaState.MATCH: "up", TlsaState.MISMATCH: "down"}
     cells = (
         (
             escape(to_text(host.name).removesuffix(".")),
             escape(member.node),
             escape(member.target.address),
-            state_html("down" if state is TlsaState.MISMATCH else "up", state),
+            state_html(colours.get(state, "unknown"), state),
         )
         for host, member, _, state in rows[:MAX_ROWS]
     )

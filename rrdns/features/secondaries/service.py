@@ -39,7 +39,6 @@ _log = logging.getLogger("rrdns")
 # The minimum interval at which a zone's serial is raised to overtake a secondary's serial.
 _STEP_SECONDS = 60.0
 _GATHER_SECONDS = 0.1
-_REFUSALS = frozenset({"refused", "notauth"})
 
 
 class _TrackedSecondary:
@@ -276,7 +275,8 @@ class Secondaries(Component):
             refuses=not notifier.is_open
             and tracked.last is None
             and notifier.last is not None
-            and notifier.last.result in _REFUSALS,
+            # Servers refuse with different codes: NSD sends NXDOMAIN for an unknown zone.
+            and notifier.last.result not in ("ok", "timeout"),
         )
 
 

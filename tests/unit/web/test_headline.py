@@ -432,6 +432,7 @@ def test_other_concerns_in_a_status() -> None:
             {"address": "192.0.2.2", "behind": 1, "last_notify": {"result": "ok"}},
             {"address": "192.0.2.3", "behind": 2, "last_notify": {"result": "timeout"}},
             {"address": "192.0.2.4", "behind": 3, "late": 1, "last_notify": {"result": "ok"}},
+            {"address": "192.0.2.5", "behind": 0, "refuses": True, "last_notify": None},
         ],
         "other_servers": [
             {"address": "203.0.113.53", "state": "same", "differences": []},
@@ -452,6 +453,7 @@ def test_other_concerns_in_a_status() -> None:
         (WARNING, "cluster: etcd does not answer"),
         (WARNING, "the secondary 192.0.2.3 is behind in 2 zones"),
         (WARNING, "the secondary 192.0.2.4 is behind in 3 zones"),
+        (WARNING, "the secondary 192.0.2.5 refuses all zones"),
         (CRITICAL, "the name server 203.0.113.54 does not answer"),
         (WARNING, "the name server 203.0.113.55 gives different answers: mx1.example.com."),
         (WARNING, "notification by url failed: away"),

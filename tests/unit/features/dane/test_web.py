@@ -75,6 +75,7 @@ def test_the_status_page_shows_mismatches_first() -> None:
     assert '<td data-label="address">192.0.2.11</td>' in page
     assert '<span class="state down">mismatch</span>' in page
     assert '<span class="state up">match</span>' in table(seen(OLD))
+    assert '<span class="state unknown">early</span>' in table(seen(NEW, age=0))
 
 
 def test_the_status_has_the_records_and_their_age() -> None:

@@ -5,6 +5,7 @@ from contextlib import AsyncExitStack
 from dataclasses import replace
 from typing import Any
 
+import pytest
 from support.waiting import until
 from support.worlds.tables import CONFIGURATION, configure, snapshot_of
 
@@ -12,6 +13,7 @@ from rrdns.features.secondaries.requests import Report
 from rrdns.features.secondaries.service import Secondaries, _changed, _changed_domains
 from rrdns.model.domains import DomainMap
 from rrdns.model.names import from_text
+from rrdns.model.rrtypes import NXDOMAIN, REFUSED
 from rrdns.service.publisher import Publisher
 
 OURS = from_text("example.com.")
@@ -53,7 +55,10 @@ async def test_an_soa_query_is_not_a_transfer() -> None:
 
 
 class _Refusing(asyncio.DatagramProtocol):
-    """A name server that is not configured for our zones, and so replies REFUSED."""
+    """A name server that is not configured for our zones, and so replies with an error."""
+
+    def __init__(self, rcode: int) -> None:
+        self.rcode = rcode
 
     def connection_made(self, transport: Any) -> None:
         self.transport = transport
@@ -62,13 +67,14 @@ class _Refusing(asyncio.DatagramProtocol):
         # Echo only the question section, without the SOA that a NOTIFY carries.
         end = 12 + data[12:].index(0) + 5
         counts = bytes([0, 1, 0, 0, 0, 0, 0, 0])
-        reply = data[:2] + bytes([data[2] | 0x80, 5]) + counts + data[12:end]
+        reply = data[:2] + bytes([data[2] | 0x80, self.rcode]) + counts + data[12:end]
         self.transport.sendto(reply, client)
 
 
-async def test_one_that_has_no_zone_is_not_up_to_date() -> None:
+@pytest.mark.parametrize("rcode", [REFUSED, NXDOMAIN])
+async def test_one_that_has_no_zone_is_not_up_to_date(rcode: int) -> None:
     loop = asyncio.get_running_loop()
-    transport, _ = await loop.create_datagram_endpoint(_Refusing, ("127.0.0.1", 0))
+    transport, _ = await loop.create_datagram_endpoint(lambda: _Refusing(rcode), ("127.0.0.1", 0))
     port = transport.get_extra_info("sockname")[1]
     entry = f"transfers: {{secondaries: [{{address: 127.0.0.1, port: {port}}}]}}\n"
     secondaries = Secondaries(Publisher(configure(CONFIGURATION + entry)))
