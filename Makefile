@@ -21,7 +21,7 @@ COVERAGE ?= $(if $(filter test-all,$(MAKECMDGOALS)),1)
 BENCH_ARGS ?=
 # `make lock UPGRADE=1` raises all versions.
 UPGRADE ?=
-# The duration of `make cuts`, `make fuzz` and `make fuzz-native`.
+# The duration of `make cuts`, `make judge`, `make fuzz` and `make fuzz-native`.
 SECONDS ?= 60
 
 # The destination of `make install`. WHEEL names a prebuilt wheel to install.
@@ -42,7 +42,7 @@ SHARE = $(DESTDIR)$(LOCAL)/share
 NATIVE := $(wildcard $(foreach at,rrdns/*/_* rrdns/*/*/_* rrdns/*/native/* rrdns/*/*/native/*,$(at).pyx $(at).pxd $(at).pxi))
 
 .DEFAULT_GOAL := help
-.PHONY: _libraries _editable help setup run test test-hidden test-slow test-all test-newest test-lowest simulate check bench bench-failover cuts fuzz fuzz-native fmt docs lock dist wheel install deb try-deb
+.PHONY: _libraries _editable help setup run test test-hidden test-slow test-all test-newest test-lowest simulate judge check bench bench-failover cuts fuzz fuzz-native fmt docs lock dist wheel install deb try-deb
 
 help: ## show this list
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "make %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -112,6 +112,9 @@ endef
 
 simulate: setup ## replay a sequence of the health simulation: ARGS="samples dead-filter:1"
 	@PYTHONPATH=tests $(BIN)/python -m simulation $(ARGS)
+
+judge: setup ## try random operations on domain sources for SECONDS=60; ARGS is the first seed
+	@PYTHONPATH=tests $(BIN)/python -m judge $(SECONDS) $(ARGS)
 
 check: setup ## check lint, formatting, types and the package structure
 	$(BIN)/ruff check .

@@ -54,6 +54,7 @@ os.environ["PATH"] = f"/opt/caddy/bin:{os.environ.get('PATH', os.defpath)}:/usr/
 LONGEST = (
     "test_simulation.py",
     "test_image.py",
+    "test_judge.py",
     "test_node_recipe.py",
     "test_packaging.py",
     "test_bench.py",

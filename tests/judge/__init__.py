@@ -1,0 +1,1 @@
+"""Judges which customer domains a real service serves after any sequence of operations."""

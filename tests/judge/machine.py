@@ -1,0 +1,363 @@
+"""The operations on a server and its sources, and the properties that hold after each of them.
+
+1. The table is right: see `answers.py`.
+2. A restart is no worse than a reload: both serve the same domains, and hold back the same losses.
+3. History leaves no trace: the answers follow from the sources' last good contents alone.
+4. No domain is lost, unless its source removed it within the limits or the operator accepted that.
+5. Unknown is not empty: a new server is not ready until each source has had content.
+6. The status is not OK while a domain that should be served is not.
+"""
+
+import asyncio
+import shutil
+import socket
+import tempfile
+import time
+from contextlib import AsyncExitStack, suppress
+from pathlib import Path
+
+import pytest
+from hypothesis import strategies as st
+from hypothesis.stateful import RuleBasedStateMachine, initialize, precondition, rule
+from support.machines.ports import free_port
+from support.stages.primary import scripted
+from support.stages.service import GREETS, MX1, REFUSES, Peers
+from support.waiting import until
+from support.wire.queries import make_query
+from support.worlds.tables import expected
+
+from judge.answers import answers
+from judge.model import EVERYTHING, HOSTED, Model, check_losses
+from judge.server import Server
+from judge.surroundings import CATALOG, FILES, NODES, PATTERNS, Panel, Setup
+from rrdns.features.dnssec import COMPONENT as DNSSEC
+from rrdns.model.errors import NoListError, RrdnsError
+from rrdns.store.lists import ListFiles
+from rrdns.web.concerns import Level
+from rrdns.web.headline import headline
+from rrdns.web.status import status
+
+DOMAINS = [f"shop{number}.test" for number in range(330)]
+DOMAINS[2] = "lists.shop0.test"
+# Hosted zones are slow to write and to transfer, so only these domains get one.
+HOSTABLE = set(DOMAINS[:45]) - {DOMAINS[2]}
+SOURCES = ("api", "sql", "configuration", *FILES, *HOSTED)
+
+sources = st.sampled_from(SOURCES)
+# The sizes lie on both sides of the 20 domains that may always go, and of the overlay's 256.
+batches = st.builds(
+    lambda start, size: DOMAINS[start : start + size],
+    st.sampled_from([0, 2, 20, 30]),
+    st.sampled_from([3, 1, 20, 21, 25, 25, 40, 300]),
+)
+# How an edit of the operator's files reaches the server, if it does yet.
+loads = st.sampled_from(["reload", "restart", "reload", "nothing"])
+
+
+class Judge(RuleBasedStateMachine):
+    """Drives a real service beside the model; `answers` explains `is_thorough`."""
+
+    def __init__(self, *, is_thorough: bool = False) -> None:
+        super().__init__()
+        self.is_thorough = is_thorough
+        self.directory = Path(tempfile.mkdtemp(prefix="rrdns-"))
+        self.setup, self.panel, self.model = Setup(), Panel(), Model()
+        self.touched: set[str] = set()
+        self.patch, self.runner = pytest.MonkeyPatch(), asyncio.Runner()
+        self.run, self.stack, self.nodes = self.runner.run, AsyncExitStack(), Peers()
+        self.server = Server(self.directory, self.patch)
+        self.was_complete = False
+        self.answered, self.served = None, {}
+        self.run(self._set_up())
+
+    async def _set_up(self) -> None:
+        self.stack.push_async_callback(self.nodes.close)
+        for address in NODES:
+            await self.nodes.add(address)
+        primary = await self.stack.enter_async_context(scripted(self.panel.answer))
+        self.ports = {"dns": free_port(), "smtp": self.nodes.port, "primary": primary.port}
+        self.stack.push_async_callback(self.server.stop)
+
+    def teardown(self) -> None:
+        self.run(self.stack.aclose())
+        self.runner.close()
+        self.patch.undo()
+        shutil.rmtree(self.directory)
+
+    close = teardown
+
+    @property
+    def service(self):
+        return self.server.service
+
+    @initialize(
+        lists=st.lists(st.tuples(sources, batches, st.booleans()), min_size=2, max_size=5),
+        is_signed=st.booleans(),
+    )
+    def install(self, lists, is_signed):
+        self.setup.is_signed = is_signed
+        for source, batch, is_second in lists:
+            if source != "api":
+                self._put(source, batch, is_second)
+        self._step(self._start)
+        for source, batch, is_second in lists:
+            if source == "api":
+                self.add(source, batch, is_second, "nothing")
+
+    # --- changes of the domains -------------------------------------------------------------------
+
+    @rule(source=sources, batch=batches, is_second=st.booleans(), load=loads)
+    def add(self, source, batch, is_second, load):
+        self._put(source, batch, is_second)
+        self._apply(load)
+
+    @rule(source=sources, batch=batches | st.just(DOMAINS), load=loads)
+    def remove(self, source, batch, load):
+        self._drop(source, batch)
+        self._apply(load)
+
+    @rule(source=sources, to=sources, load=loads)
+    def move(self, source, to, load):
+        if source != to:
+            batch = sorted(self._content(source))
+            self._put(to, batch, is_second=False)
+            self._apply("nothing")
+            self._drop(source, batch)
+            self._apply(load)
+
+    def _content(self, source):
+        own = {"api": self.model.api, "sql": self.panel.rows, CATALOG: self.panel.members}
+        return (own | {"configuration": self.setup.names} | self.setup.files)[source]
+
+    def _put(self, source, batch, is_second):
+        self.touched.update(batch)
+        if source == "api":
+            profile = self.model.active.second if is_second else "default"
+            with suppress(NoListError):
+                done = self.run(self.service.domains.add(batch, profile))
+                refused = {name for name, _ in done.refused}
+                self.model.api |= {name: profile for name in batch if name not in refused}
+        elif source == "sql":
+            self.panel.rows |= dict.fromkeys(batch, self.setup.second if is_second else "default")
+        elif source in HOSTED:
+            # The configuration is invalid if `names` or another file has the same zone.
+            others = [self.setup.names, *(self.setup.files[each] for each in PATTERNS)]
+            free = HOSTABLE.difference(*others if source != CATALOG else ())
+            self._content(source).update(free.intersection(batch))
+        else:
+            others = [self.setup.files[each] for each in PATTERNS if source == "configuration"]
+            self._content(source).update(set(batch).difference(*others))
+
+    def _drop(self, source, batch):
+        content = self._content(source)
+        if source == "api":
+            with suppress(NoListError):
+                self.run(self.service.domains.remove(batch))
+                self.model.api = {name: each for name, each in content.items() if name not in batch}
+                # A request is the operator's own word, whatever its size.
+                self._step(accepted=["api"])
+        elif source == "sql":
+            self.panel.rows = {name: each for name, each in content.items() if name not in batch}
+        else:
+            content.difference_update(batch)
+
+    # --- changes of the sources and the profiles --------------------------------------------------
+
+    @rule(source=st.sampled_from(["sql", CATALOG]))
+    def fail_or_recover(self, source):
+        self.panel.is_database_up ^= source == "sql"
+        self.panel.is_primary_up ^= source == CATALOG
+        self._apply("nothing")
+
+    @rule(is_right=st.booleans(), load=loads)
+    def change_address(self, is_right, load):
+        self.setup.database = 3 - self.setup.database
+        if is_right:
+            self.panel.database = self.setup.database
+        self._apply(load)
+
+    @rule(source=sources.filter(lambda source: source != "configuration"), load=loads)
+    def turn_off_or_on(self, source, load):
+        self.setup.off ^= {source}
+        self._apply(load)
+
+    @rule(load=loads)
+    def change_profile(self, load):
+        self.setup.preference += 10
+        self._apply(load)
+
+    @rule(in_database=st.booleans(), load=loads)
+    def rename_profile(self, in_database, load):
+        old = self.setup.second
+        self.setup.second = {"gold": "premium", "premium": "gold"}[old]
+        for name, profile in self.panel.rows.items():
+            if in_database and profile == old:
+                self.panel.rows[name] = self.setup.second
+        self._apply(load)
+
+    @precondition(lambda self: not self.setup.is_signed)
+    @rule(load=loads)
+    def sign(self, load):
+        self.setup.is_signed = True
+        self._apply(load)
+
+    @precondition(lambda self: self.model.active.is_signed)
+    @rule()
+    def roll_key(self):
+        async def roll():
+            # A rollover that has begun refuses another one.
+            with suppress(RrdnsError):
+                await self.service.features.get(DNSSEC).rollovers.roll("profile:default")
+
+        self._step(roll)
+
+    @rule()
+    def fail_or_repair_node(self):
+        is_up = self.nodes.handlers[NODES[0]] is REFUSES
+        self.nodes.handlers[NODES[0]] = GREETS if is_up else REFUSES
+
+        def is_answered():
+            reply = expected(make_query(MX1), self.service.publisher.table.snapshot)
+            return socket.inet_aton(NODES[0]) in reply
+
+        self._step(lambda: until(lambda: is_answered() is is_up, "the node's new state"))
+
+    # --- reloads and starts -----------------------------------------------------------------------
+
+    def _apply(self, load):
+        {"reload": self.reload, "restart": self.restart, "nothing": self._step}[load]()
+
+    @rule()
+    def reload(self):
+        self._step(self._reload)
+
+    @rule()
+    def accept_everything(self):
+        self._step(lambda: self._reload(accept=True), accepted=[EVERYTHING])
+
+    @precondition(lambda self: self._held())
+    @rule(which=st.integers(0, 3))
+    def accept_one(self, which):
+        held = sorted(self._held())
+        source = held[which % len(held)]
+
+        async def accept():
+            with suppress(NoListError):
+                await self.service.domains.accept(source)
+                if source in FILES:
+                    self.model.load(self.setup, self._held())
+
+        self._step(accept, accepted=[source])
+
+    @rule()
+    def restart(self):
+        """Reload; then go back in time, restart instead, and compare."""
+        saved = self.directory / "saved"
+        self.server.copy_state(saved)
+        self.reload()
+        reloaded = self._outcome()
+
+        async def restart():
+            await self.server.stop()
+            shutil.rmtree(self.server.state)
+            saved.rename(self.server.state)
+            await self.server.start()
+            self.was_complete = False
+            await self.server.settle(CATALOG)
+
+        self.run(restart())
+        served, held, is_refused = self._outcome()
+        assert is_refused == reloaded[2], "property 2: only one of them refuses the configuration"
+        assert served == reloaded[0], "property 2: they serve different domains"
+        # A restart forgets why a source was held back if it cannot be read now, and a start from
+        # the last accepted configuration does not read the files.
+        readable = self.model.offered(self.panel).keys() | (() if is_refused else FILES)
+        assert held & readable == reloaded[1] & readable, "property 2: they hold back other losses"
+        self._step()
+
+    @rule(keeps_api_and_keys=st.booleans())
+    def start_anew(self, keeps_api_and_keys):
+        """Replace the server with a new one, to which the API's list and the keys may be copied."""
+
+        async def start():
+            await self.server.stop()
+            state = self.server.state
+            kept = [ListFiles(state).guard("api").path, *state.glob("keys/*")]
+            for file in [each for each in state.rglob("*") if each.is_file()]:
+                if not (keeps_api_and_keys and file in kept):
+                    file.unlink()
+            self.model = Model(api=self.model.api if keeps_api_and_keys else {})
+            await self._start()
+
+        self._step(start, accepted=[EVERYTHING])
+
+    async def _start(self):
+        await self.server.start()
+        self.was_complete = False
+        self.model.load(self.setup, ())
+
+    async def _reload(self, *, accept=False):
+        done = await self.service.reload(accept=accept)
+        assert not (done.refused and accept), done.errors
+        if done.refused:
+            assert all("rrdns reload --accept" in error for error in done.errors), done.errors
+        else:
+            self.model.load(self.setup, done.held_back)
+
+    # --- the properties ---------------------------------------------------------------------------
+
+    def _held(self):
+        return {name for name, state in self.service.view().sources.items() if state.held_back}
+
+    def _answers(self):
+        table = self.service.publisher.table
+        if table is not self.answered:
+            self.answered = table
+            self.served = answers(table, sorted(self.touched), is_thorough=self.is_thorough)
+        return self.served
+
+    def _outcome(self):
+        state = self.service.reloads.state
+        return self._answers(), self._held(), not state.last_successful and not state.in_part
+
+    def _step(self, action=None, accepted=()):
+        """Write the files, run an action, let the server settle, and check the properties."""
+        before = self.model.supplied()
+        self.panel.serial += 1
+        self.panel.write(self.directory)
+        self.setup.write(self.directory, self.ports)
+        if action is not None:
+            self.run(action())
+        self.run(self.server.settle(CATALOG))
+        self.model.fetch(self.panel, self._held())
+        served = self._answers()
+        check_losses(before, self.model, served, accepted)
+        self._check_history(served)
+        self._check_readiness()
+        level = headline(status(self.service.view()), time.time()).level
+        missing = sorted(self.model.wanted(self.panel) - served.keys())
+        assert not missing or level is not Level.OK, f"property 6: {missing[:3]} are not served"
+
+    def _check_history(self, served):
+        wanted = self.model.answers()
+        for name in served.keys() | wanted.keys():
+            answer = served.get(name)
+            if answer is not None and answer.is_hosted is None and not self.panel.is_primary_up:
+                answer = answer._replace(is_hosted=True)
+            assert answer == wanted.get(name), (
+                f"property 3: {name} has {answer}, not {wanted.get(name)}"
+            )
+
+    def _check_readiness(self):
+        self.was_complete |= self.model.good.keys() >= set(self.model.sources)
+        assert self.service.ready is self.was_complete, "property 5: the readiness is wrong"
+        with socket.socket(type=socket.SOCK_DGRAM) as client:
+            client.setblocking(False)
+            client.sendto(make_query(MX1), ("127.0.0.1", self.ports["dns"]))
+            reply = self.run(_receive(client))
+        assert socket.inet_aton(NODES[1]) in reply, "property 5: the MX host has no address"
+
+
+async def _receive(client: socket.socket) -> bytes:
+    async with asyncio.timeout(60):
+        return await asyncio.get_running_loop().sock_recv(client, 4096)

@@ -1,0 +1,76 @@
+"""Runs the judge with a fixed seed, and shows that each of its properties notices a fault."""
+
+from contextlib import closing
+
+import pytest
+from hypothesis import HealthCheck, Phase, settings
+from hypothesis.stateful import run_state_machine_as_test
+
+from judge.machine import DOMAINS, Judge
+from judge.surroundings import CATALOG
+
+pytestmark = pytest.mark.untraced
+FEW, MANY = DOMAINS[:3], DOMAINS[20:45]
+
+
+def test_no_sequence_of_operations_breaks_a_property():
+    chosen = settings(
+        max_examples=5,
+        stateful_step_count=12,
+        # A step takes too long for shrinking.
+        phases=[Phase.generate],
+        suppress_health_check=list(HealthCheck),
+    )
+    run_state_machine_as_test(Judge, settings=chosen)
+
+
+def _signed_api_domains_restart(judge):
+    judge.install([("api", FEW, False)], is_signed=True)
+    judge.restart()
+
+
+def _wrong_address(judge):
+    judge.install([("sql", FEW, False), ("a.txt", MANY, False)], is_signed=False)
+    judge.change_address(is_right=False, load="restart")
+
+
+def _hosted_for_a_while(judge):
+    judge.install([("sql", FEW, False), (CATALOG, FEW[:1], False)], is_signed=False)
+    judge.add(CATALOG, MANY[:1], is_second=False, load="reload")
+    judge.remove(CATALOG, FEW, load="nothing")
+
+
+def _new_server_without_its_sources(judge):
+    judge.install([("sql", FEW, False), ("configuration", MANY, False)], is_signed=False)
+    judge.fail_or_recover(CATALOG)
+    judge.start_anew(keeps_api_and_keys=True)
+
+
+def _accepted_loss_of_a_profile(judge):
+    judge.install([("api", FEW, True), ("a.txt", MANY, False)], is_signed=False)
+    judge.rename_profile(in_database=False, load="reload")
+    judge.accept_everything()
+
+
+@pytest.mark.parametrize(
+    ("number", "steps", "function", "fault"),
+    [
+        (1, _signed_api_domains_restart, "table.compiler._reprofiled_domains", lambda *_: ()),
+        (2, _wrong_address, "service.cold_start.losses", lambda *_: []),
+        (3, _hosted_for_a_while, "service.publisher.with_subdomains", lambda config, _: config),
+        (4, _wrong_address, "service.lists.losses", lambda *_: []),
+        (
+            5,
+            _new_server_without_its_sources,
+            "features.primaries.zones.PrimaryZones._with_unloaded",
+            lambda _, config: config,
+        ),
+        (6, _accepted_loss_of_a_profile, "service.lists.SkippedNames.concerns", lambda _: []),
+    ],
+)
+def test_a_planted_fault_breaks_its_property(monkeypatch, number, steps, function, fault):
+    with closing(Judge()) as judge:
+        steps(judge)
+    monkeypatch.setattr(f"rrdns.{function}", fault)
+    with closing(Judge()) as judge, pytest.raises(AssertionError, match=f"property {number}:"):
+        steps(judge)
