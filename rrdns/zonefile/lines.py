@@ -12,11 +12,12 @@ from rrdns.model.texts import in_utf_8
 # The longest RDATA (65,535 bytes) takes about 263,000 characters if every byte is written as \DDD.
 MAX_ENTRY_CHARACTERS: Final = 300_000
 TOO_LONG: Final = f"the line or record exceeds the limit of {MAX_ENTRY_CHARACTERS:,} characters"
+_UNCLOSED: Final = "a ( is not closed"
 MAX_FOREIGN_BYTES: Final = 1_000_000
 _SPLIT_CHARACTERS: Final = 1 << 16
 # Comment markers of named.conf, shells and SQL. Real names hardly ever begin with them.
 OTHER_COMMENTS: Final = ("#", "//", "--", "/*")
-_OTHER_COMMENT = re.compile(r"(?:^|\s)(?:#|//|--|/\*).*", re.DOTALL)
+_OTHER_COMMENT = re.compile(r"(?:^|\s)(?P<comment>#|//|--|/\*)")
 # Magic bytes of binary files that may be mistaken for zone files, each with its error message.
 _BINARY: Final = {
     b"\0\0\0\2": "this is BIND's raw format: set masterfile-format text in named.conf, or convert"
@@ -49,12 +50,14 @@ _PARTS = re.compile(r'"(?:[^"\\]|\\.)*"|(?:[^"();\\]|\\.)+|.')
 class Entry(NamedTuple):
     """One entry, joined into a single line, with its first line number and any syntax error.
 
-    `text` begins with a space if the entry has no owner of its own.
+    `text` begins with a space if the entry has no owner of its own. `last_line_at` is the index in
+    `text` of the last line that holds more than parentheses and a comment.
     """
 
     line: int
     text: str
     problem: str | None = None
+    last_line_at: int = 0
 
 
 def decode(data: bytes) -> str:
@@ -87,7 +90,7 @@ def other_format(data: bytes) -> str | None:
 
 def entries(text: str) -> Iterator[Entry]:
     """Yield the entries of a zone file, without empty lines and comments."""
-    start, depth, gathered = 0, 0, ""
+    start, depth, gathered, last_line_at = 0, 0, "", 0
     problem: str | None = None
     for number, with_ends in _numbered_lines(text):
         line = with_ends.strip("\r")
@@ -99,7 +102,7 @@ def entries(text: str) -> Iterator[Entry]:
             depth = 0
             continue
         if not depth:
-            start, gathered = number, ""
+            start, gathered, last_line_at = number, "", 0
             if not _GROUPING.search(line):
                 if line.strip():
                     yield Entry(number, line)
@@ -114,13 +117,14 @@ def entries(text: str) -> Iterator[Entry]:
             yield Entry(number, line)
             continue
         if len(gathered) <= MAX_ENTRY_CHARACTERS:
+            last_line_at = len(gathered) if record.strip() else last_line_at
             gathered += record
         if len(gathered) > MAX_ENTRY_CHARACTERS:
             problem = TOO_LONG
         if not depth and (problem or gathered.strip()):
-            yield Entry(start, gathered, problem)
+            yield Entry(start, gathered, problem, last_line_at)
     if depth:
-        yield Entry(start, gathered, "a ( is not closed")
+        yield Entry(start, gathered, _UNCLOSED)
 
 
 def _numbered_lines(text: str) -> Iterator[tuple[int, str]]:
@@ -163,11 +167,19 @@ def _ungrouped(line: str, depth: int) -> tuple[str, int, str | None]:
     return "".join(kept) + " ", depth, None
 
 
-def without_other_comment(text: str) -> str | None:
-    """Strip a `#`, `//`, `--` or `/*` comment from an entry; return None if it has none."""
-    has_marker = any(marker in text for marker in OTHER_COMMENTS)
-    match = _OTHER_COMMENT.search(text) if has_marker else None
-    return None if match is None else text[: match.start()]
+def without_other_comment(entry: Entry) -> str | None:
+    """Strip a `#`, `//`, `--` or `/*` comment from an entry; return None if it has none.
+
+    The comment must be on the entry's last line. A stray parenthesis joins later records to the
+    entry, and those must not disappear with the comment.
+    """
+    text = entry.text
+    if entry.problem in (TOO_LONG, _UNCLOSED) or not any(each in text for each in OTHER_COMMENTS):
+        return None
+    match = _OTHER_COMMENT.search(text)
+    if match is None or match.start("comment") < entry.last_line_at:
+        return None
+    return text[: match.start()]
 
 
 def first_word(text: str) -> tuple[str, str]:

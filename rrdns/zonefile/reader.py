@@ -16,6 +16,7 @@ from rrdns.model.names import ROOT, Name, to_text
 from rrdns.model.rrtypes import (
     CNAME,
     META_TYPES,
+    MX,
     NS,
     RRSIG,
     SIGNING_TYPES,
@@ -39,7 +40,7 @@ from rrdns.zonefile.exports import (
 from rrdns.zonefile.generate import generate
 from rrdns.zonefile.limits import MAX_BAD_LINES, Include, IncludedFiles, exceeded_limit
 from rrdns.zonefile.lines import (
-    TOO_LONG,
+    OTHER_COMMENTS,
     Entry,
     decode,
     entries,
@@ -56,6 +57,8 @@ _CHARACTERS_OVER_LIMIT: Final = 1 << 20
 # A generous limit on the words between owner and type: TTL, class and vendor annotations.
 _MAX_WORDS_BEFORE_TYPE: Final = 16
 _MAX_SHOWN: Final = 60
+_SEMICOLON: Final = "in zone files, comments begin with a semicolon"
+_COMMENT_LABELS: Final = tuple(marker.encode() for marker in OTHER_COMMENTS)
 _MAX_NUMBER: Final = 0xFFFFFFFF
 _CLASSES: Final = frozenset({"IN", "CH", "HS", "CLASS1", "CLASS3", "CLASS4"})
 # The directives that a configured zone's `file` may not use, each with the advice for its error.
@@ -193,13 +196,14 @@ class _Reader:
                 message = f"the zone exceeds the limit of {MAX_BAD_LINES:,} lines with errors"
                 self.problems.insert(0, Problem(self._file, self._line, 1, "", message))
                 return
+            owner_before = self._owner
             try:
                 if entry.problem is not None:
                     self._owner = self._owner if entry.text[0].isspace() else b""
                     raise ValueError(entry.problem)
                 self._entry(entry.text)
             except Exception as error:
-                if entry.problem != TOO_LONG and self._is_read_without_comment(entry.text):
+                if self._is_read_without_comment(entry, owner_before):
                     continue
                 self._bad_lines += 1
                 # Quote the entry, because dnspython's exceptions rarely say where the error is.
@@ -217,19 +221,19 @@ class _Reader:
                 self._line = line
                 self._leave_out(owner, kind, "not a DNS type")
 
-    def _is_read_without_comment(self, text: str) -> bool:
+    def _is_read_without_comment(self, entry: Entry, owner_before: Name | None) -> bool:
         """Retry an entry without its `#` or `//` style comment; return whether that worked."""
-        rest = without_other_comment(text)
+        rest = without_other_comment(entry)
         if rest is None:
             return False
+        # The first attempt may have taken the comment for an owner, which later records inherit.
+        self._owner = owner_before
         try:
             if rest.strip():
                 self._entry(rest)
         except Exception:
             return False
-        self._warn_once(
-            "uses the wrong comment marker: in zone files, comments begin with a semicolon"
-        )
+        self._warn_once(f"uses the wrong comment marker: {_SEMICOLON}")
         return True
 
     def _problem(self, message: str, severity: Severity = Severity.ERROR) -> None:
@@ -249,7 +253,8 @@ class _Reader:
             word, rest = first_word(text)
             self._directive(word.upper(), rest)
             return
-        if text[0].isspace():
+        inherits = text[0].isspace()
+        if inherits:
             self._owner = self._origin.name if self._owner is None else self._owner
             if not self._owner:
                 raise ValueError("this record has no owner name")
@@ -258,11 +263,17 @@ class _Reader:
             # If the name is invalid, later records must not inherit the previous owner.
             self._owner = b""
             self._owner = self._name(meant_owner(word))
-        self._record(self._owner, text)
+        rrtype = self._record(self._owner, text)
+        if inherits and _is_like_comment(self._owner) and _is_for_mail(rrtype, text):
+            self._warn_once(
+                f"continues a line that looks like a comment, but defines the name"
+                f" {to_text(self._owner)}: {_SEMICOLON}"
+            )
 
     # --- parsing records ----------------------------------------------------------------------
 
-    def _record(self, owner: Name, text: str) -> None:
+    def _record(self, owner: Name, text: str) -> int | None:
+        """Add a record and return its type, or None if it is left out."""
         ttl: int | None = None
         for _ in range(_MAX_WORDS_BEFORE_TYPE):
             word, text = first_word(text)
@@ -274,14 +285,15 @@ class _Reader:
                     raise ValueError(f"the class {word} is not served: only IN is")
             elif not is_annotation(word):
                 break
-        if upper in SPECIAL_TYPES or is_page(f"{word}{text}"):
+        # "# A records for mail" is a comment, although it reads like a placeholder.
+        if (upper in SPECIAL_TYPES or is_page(f"{word}{text}")) and not _is_like_comment(owner):
             what = (
                 "not a DNS type"
                 if upper in SPECIAL_TYPES
                 else "a GoDaddy placeholder, not an address"
             )
             self._leave_out(owner, upper, what)
-            return
+            return None
         try:
             rrtype = type_number(word)
         except ValueError as error:
@@ -291,7 +303,7 @@ class _Reader:
             raise ValueError(f"{error}{hint}") from None
         if rrtype in META_TYPES:
             self._problem(f"{type_text(rrtype)} is not a record type that a zone can contain")
-            return
+            return None
         if rrtype == SOA:
             self._origin = self._origin.at_soa(owner)
         text = text.strip()
@@ -304,6 +316,7 @@ class _Reader:
         if rrtype == SOA:
             self.apex = self.apex or owner
         self._add(owner, rrtype, self._ttls.of(ttl, rrtype, rdata), rdata)
+        return rrtype
 
     def _leave_out(self, owner: Name, kind: str, what: str) -> None:
         shown = to_text(owner)
@@ -467,10 +480,20 @@ class Ttls:
 # SPF, DKIM, DMARC and similar records written without quotes: `;` and spaces break them up.
 _CUT_TEXT = re.compile(r'v=(?:dkim1|dmarc1|stsv1|tlsrptv1|bimi1|spf1\s[^"]*)', re.IGNORECASE)
 _MACHINE_READ = re.compile(r'"?\W*v=(?:spf1|dkim1|dmarc1)\b', re.IGNORECASE)
+# Quoted strings, and then a comment marker that zone files do not have.
+_COMMENTED_TEXT = re.compile(r'(?:"(?:[^"\\]|\\.)*+"\s*+)++(?:#|//|--|/\*)')
 # A URL, a host with a port, or an IPv4 address, where a host name is expected.
 _NO_HOST = re.compile(r"(?:.*\s)?(?:\S*//.*|\S+:[0-9]+|[0-9]+(?:\.[0-9]+){3}\.?)")
 # Types whose RDATA names a host. MX targets are checked elsewhere.
 _OF_HOSTS = (CNAME, NS, TYPE_NUMBERS["SRV"])
+
+
+def _is_like_comment(owner: Name) -> bool:
+    return owner.startswith(_COMMENT_LABELS, 1)
+
+
+def _is_for_mail(rrtype: int | None, text: str) -> bool:
+    return rrtype == MX or (rrtype == TXT and _MACHINE_READ.search(text) is not None)
 
 
 def remark(rrtype: int, text: str) -> str | None:
@@ -480,6 +503,8 @@ def remark(rrtype: int, text: str) -> str | None:
             return "has an unquoted TXT value, which ends at a semicolon and is split at each space"
         if not text.isascii() and _MACHINE_READ.match(text):
             return "has non-ASCII characters, which mail receivers cannot parse: retype it"
+        if _MACHINE_READ.match(text) and _COMMENTED_TEXT.match(text):
+            return f"has a comment that becomes part of the TXT value: {_SEMICOLON}"
     elif rrtype in _OF_HOSTS and _NO_HOST.fullmatch(text):
         return "has a URL, port or IP address where a host name belongs"
     return None

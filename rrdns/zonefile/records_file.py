@@ -3,8 +3,9 @@
 from typing import TYPE_CHECKING
 
 from rrdns.model import names
-from rrdns.model.errors import Problem
+from rrdns.model.errors import Problem, Severity
 from rrdns.model.names import Name
+from rrdns.model.rrtypes import MX
 
 if TYPE_CHECKING:
     from rrdns.zonefile.reader import FileRRset
@@ -38,4 +39,21 @@ def parse_zone_file(
             zone = names.to_text(origin)
             message = f"{names.to_text(each.owner)} is outside the zone {zone}"
             problems.append(Problem(each.file, each.line, 1, "", message))
+    problems += _missing_final_dot(inside, origin)
     return inside, sorted(problems, key=lambda problem: (problem.file != file, problem.line))
+
+
+def _missing_final_dot(rrsets: list["FileRRset"], origin: Name) -> list[Problem]:
+    """Report one name that ends in the zone's name twice; it is a warning if an MX is misplaced."""
+    twice = origin[:-1] + origin
+    doubled = [each for each in rrsets if names.is_below(each.owner, twice)]
+    if not doubled:
+        return []
+    exchanges = [each for each in doubled if each.rrset.rrtype == MX]
+    first = (exchanges or doubled)[0]
+    message = (
+        f"this name becomes {names.to_text(first.owner)} because the zone is appended: add a final"
+        " dot to the name, or to its $ORIGIN"
+    )
+    severity = Severity.WARNING if exchanges else Severity.INFO
+    return [Problem(first.file, first.line, 1, "", message, severity)]

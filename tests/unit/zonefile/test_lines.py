@@ -20,8 +20,8 @@ def test_lines_of_any_system_are_counted(end: str) -> None:
         ("\x1a", []),
         ("a A 1 ; comment (", [Entry(1, "a A 1  ")]),
         ('a TXT "x;(y" z\\;\\(', [Entry(1, 'a TXT "x;(y" z\\;\\( ')]),
-        ("a ( 1 ; one\n\t2\n) 3\nb 4", [Entry(1, "a   1  \t2   3 "), Entry(4, "b 4")]),
-        ("a ( (1\n) 2\n) 3", [Entry(1, "a    1   2   3 ")]),
+        ("a ( 1 ; one\n\t2\n) 3\nb 4", [Entry(1, "a   1  \t2   3 ", None, 10), Entry(4, "b 4")]),
+        ("a ( (1\n) 2\n) 3", [Entry(1, "a    1   2   3 ", None, 11)]),
         ("(\n)\n;\nb", [Entry(4, "b")]),
         ("a ) b\nc", [Entry(1, "a ) b", "a ) has no matching ("), Entry(2, "c")]),
         (

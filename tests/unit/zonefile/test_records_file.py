@@ -1,5 +1,7 @@
 """Tests parsing the file of additional records that a configured zone can name."""
 
+import pytest
+
 from rrdns.model.errors import Severity
 from rrdns.model.names import from_text
 from rrdns.zonefile.records_file import parse_zone_file
@@ -14,3 +16,19 @@ def test_all_problems_are_errors_but_remarks() -> None:
         (3, Severity.ERROR),
         (4, Severity.WARNING),
     ]
+
+
+@pytest.mark.parametrize(
+    ("text", "line", "name", "severity"),
+    [
+        ("$ORIGIN a.test\nwww A 192.0.2.1\n@ MX 10 mx", 3, "a.test.a.test.", Severity.WARNING),
+        ("a.test MX 10 mx", 1, "a.test.a.test.", Severity.WARNING),
+        ("@ MX 10 mx\nwww.a.test A 192.0.2.1", 2, "www.a.test.a.test.", Severity.INFO),
+    ],
+)
+def test_a_missing_final_dot_is_reported(
+    text: str, line: int, name: str, severity: Severity
+) -> None:
+    _, (problem,) = parse_zone_file(text, "f", from_text("a.test"), 300)
+    assert (problem.line, problem.severity) == (line, severity)
+    assert problem.message.startswith(f"this name becomes {name} because the zone is appended")
