@@ -2,11 +2,12 @@
 
 import ipaddress
 from collections.abc import Callable, Mapping
+from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any, Protocol
 
 from rrdns.config.document import InvalidValue
-from rrdns.config.hostnames import check_hostname, prefix, to_ascii, value_as_written
+from rrdns.config.hostnames import check_hostname, from_key, prefix, to_ascii, value_as_written
 from rrdns.config.hosts import HostMaker
 from rrdns.config.record_values import Apex, presentation
 from rrdns.config.records import RdataParser, RecordReader, Rrsets, refuse_signing
@@ -15,7 +16,7 @@ from rrdns.config.schema import ProfileModel, SoaModel, ZoneModel
 from rrdns.features.dane.schema import PREFIX
 from rrdns.model.errors import Problem
 from rrdns.model.hosts import Host
-from rrdns.model.names import ROOT, Name, as_written, is_below, prefix_to_text, to_text
+from rrdns.model.names import ROOT, Name, as_written, is_below
 from rrdns.model.rrtypes import AAAA, MX, NS, SOA, TLSA, A
 from rrdns.model.zones import Contents, RRset, Soa
 
@@ -86,7 +87,7 @@ class ZoneMaker:
         self._records(path, apex, model, rrsets)
         if file is not None:
             self._file_records(apex, model, file, rrsets)
-        self._tlsa(path, model, hosts, rrsets)
+        self._tlsa(path, apex, model, hosts, rrsets)
         rrsets.check(hosts)
         soa = self._soa(path, apex, _lasting(model), servers, model.ttl, serial)
         return BuiltContents(path, apex, Contents(soa, rrsets.sets, hosts), rrsets.places)
@@ -121,21 +122,21 @@ class ZoneMaker:
     def _tlsa(
         self,
         path: tuple[str, ...],
+        apex: Name,
         model: ZoneModel,
         hosts: Mapping[bytes, Host],
         rrsets: Rrsets,
     ) -> None:
         """Add the TLSA records of each host at _25._tcp.HOST (RFC 7672)."""
-        places = {
-            to_ascii(key).lower(): self.report.at(*path, "hosts", key, "tlsa")
-            for key, host in model.hosts.items()
-            if host.tlsa
-        }
+        keys: dict[Name, str] = {}
+        for key in model.hosts:
+            # An invalid name was reported when the hosts were built.
+            with suppress(ValueError):
+                keys.setdefault(from_key(key, apex), key)
         for owner, host in hosts.items():
             if not host.tlsa:
                 continue
-            names = (prefix_to_text(owner), to_text(host.name))
-            place = next(places[name] for name in names if name in places)
+            place = self.report.at(*path, "hosts", keys[host.name], "tlsa")
             rrsets.add(PREFIX + owner, RRset(TLSA, host.ttl_seconds, host.tlsa), place)
             if not model.dnssec:
                 message = (

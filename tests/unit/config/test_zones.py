@@ -96,3 +96,15 @@ def test_secondaries_let_a_signed_zone_end_before_its_signatures(
     text = BASE.replace("  example.com:\n", f"  example.com:\n    {lines}\n", 1)
     zone = load_text(tmp_path, text).zones[from_text("example.com")]
     assert zone.contents.soa.expire_seconds == days * 86400
+
+
+@pytest.mark.parametrize("key", ['"@"', '""', "Example.com."])
+def test_the_host_at_the_apex_has_its_tlsa_records(tmp_path: Path, key: str) -> None:
+    text = f"""
+nodes: {{one: 192.0.2.1}}
+zones:
+  example.com:
+    hosts: {{{key}: {{role: primary, tlsa: 3 1 1 {"ab" * 32}}}}}
+"""
+    contents = load_text(tmp_path, text).zones[from_text("example.com")].contents
+    assert contents.rrsets[b"\x03_25\x04_tcp"][52].rdatas == (b"\3\1\1" + b"\xab" * 32,)
