@@ -8,6 +8,7 @@ import zlib
 from collections import Counter
 from collections.abc import Sequence
 from contextlib import suppress
+from functools import cache
 from io import BytesIO
 from pathlib import Path
 from typing import BinaryIO, NamedTuple
@@ -32,12 +33,16 @@ _LISTING = -1
 
 
 class Stamp(NamedTuple):
-    """A file's inode, size and modification time, compared to detect that it has changed."""
+    """A file's inode, size and modification time, compared to detect that it has changed.
+
+    `permissions` stands for the mode, owner and group: a change there may make a file readable.
+    """
 
     device: int
     inode: int
     octets: int
     changed_ns: int
+    permissions: int = 0
 
     @property
     def is_listing(self) -> bool:
@@ -127,7 +132,18 @@ def stamp(path: str | os.PathLike[str]) -> Stamp | None:
             return listing(find(pattern))
         except OSError:
             return listing(())
-    return Stamp(status.st_dev, status.st_ino, status.st_size, status.st_mtime_ns)
+    return _stamp_of(status)
+
+
+def _stamp_of(status: os.stat_result) -> Stamp:
+    permissions = _permissions(status.st_mode, status.st_uid, status.st_gid)
+    return Stamp(status.st_dev, status.st_ino, status.st_size, status.st_mtime_ns, permissions)
+
+
+# Cached, so that a hundred thousand stamps share one number.
+@cache
+def _permissions(mode: int, user: int, group: int) -> int:
+    return hash((mode, user, group))
 
 
 def find(pattern: str) -> list[str]:
@@ -204,7 +220,7 @@ def _read_small(path: str) -> tuple[Stamp | None, SourceFile | None]:
     file_stamp = None
     try:
         at = os.fstat(descriptor)
-        file_stamp = Stamp(at.st_dev, at.st_ino, at.st_size, at.st_mtime_ns)
+        file_stamp = _stamp_of(at)
         if at.st_size > _SMALL_BYTES:
             return file_stamp, None
         data = os.read(descriptor, at.st_size + 1)

@@ -1,9 +1,9 @@
 """Reloads the configuration when one of its files changes (`server.watch`).
 
 Directories are watched, because editors and deployments replace files instead of writing to them.
-An event only wakes the watcher, which then compares the stamps (inode, size and modification time)
-of the files that the event names. If an event could affect any file, as when a symlink is
-redirected, all stamps are compared. The reload waits until the files have stopped changing.
+An event only wakes the watcher, which then compares the stamps (inode, size, modification time and
+permissions) of the files that the event names. If an event could affect any file, as when a symlink
+is redirected, all stamps are compared. The reload waits until the files have stopped changing.
 """
 
 import asyncio
@@ -26,6 +26,7 @@ REST_SECONDS = 1.0
 # Network file systems report no changes, so the files are also checked at this interval.
 _WAKE_MILLISECONDS = 5000
 _RETRY_SECONDS = 5.0
+_RETRY_REFUSED_SECONDS = 60.0
 _LOG_AGAIN_SECONDS = 600.0
 _HANGS_SECONDS = 10.0
 # The pause after a scan of all files, as a multiple of the scan's duration. This limits polling to
@@ -116,7 +117,8 @@ class Watcher:
     `files` returns the metadata of the active configuration's files, as of their last load.
     `reload` gets the names of the changed files, and returns whether the new configuration was
     accepted. After a refused reload, any event in the directories triggers another attempt, because
-    a missing file may have appeared.
+    a missing file may have appeared. There is also an attempt every minute, because that file may
+    be in a directory that is not watched yet, or on a disk that did not respond.
     """
 
     def __init__(
@@ -125,7 +127,7 @@ class Watcher:
         self._files = files
         self._reload = reload
         self._refused: Stamps | None = None
-        self._reload_seconds = self._rested_at = 0.0
+        self._reload_seconds = self._rested_at = self._retry_at = 0.0
         self._task: asyncio.Task[None] | None = None
 
     def set_watching(self, wanted: bool) -> None:
@@ -228,7 +230,11 @@ class Watcher:
             # Scanning a hundred thousand files takes a second, so delay the next scan.
             ended = time.monotonic()
             self._rested_at = ended + min(_REST_FACTOR * (ended - started), _MAX_REST_SECONDS)
-        if before == known if self._refused is None else before == self._refused and not stirred:
+        if self._refused is None:
+            is_due = before != known
+        else:
+            is_due = stirred or before != self._refused or started >= self._retry_at
+        if not is_due:
             return
         while True:
             await asyncio.sleep(max(REST_SECONDS, self._reload_seconds))
@@ -248,6 +254,7 @@ class Watcher:
         self._reload_seconds = time.monotonic() - started
         self._refused = None
         if not is_accepted:
+            self._retry_at = time.monotonic() + _RETRY_REFUSED_SECONDS
             self._refused = (
                 after if some is None else await self._in_thread(self._stamps, self._files())
             )

@@ -204,8 +204,13 @@ def digest_of(files: Mapping[str, KnownFile]) -> bytes:
 
 
 def is_same(now: Stamp | None, then: Stamp | None) -> bool:
-    """Return whether two stat results match, ignoring the device number (it may vary by boot)."""
-    return now == then or (now is not None and then is not None and now[1:] == then[1:])
+    """Return whether a file has the same content: the same inode, size and modification time.
+
+    The device number is ignored, because it may vary by boot.
+    """
+    if now is None or then is None:
+        return now is then
+    return (now.inode, now.octets, now.changed_ns) == (then.inode, then.octets, then.changed_ns)
 
 
 def _known_file(path: str, at: Stamp | None, data: bytes) -> KnownFile:

@@ -303,3 +303,26 @@ def test_an_event_is_about_the_files_that_it_names(tmp_path: Path) -> None:
     (zones / "way").symlink_to(other)
     for path in (other / "c", tmp_path / "x", zones, zones / "way"):
         assert concerned(path) is None
+
+
+async def test_a_change_of_permissions_is_seen(tmp_path: Path) -> None:
+    async with watched(Stage(tmp_path)) as stage:
+        stage.domains.chmod(0o604)
+        await stage.next()
+        assert stage.changed == [str(stage.domains)]
+
+
+async def test_a_refused_reload_is_tried_again_without_an_event(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(watch, "_RETRY_REFUSED_SECONDS", 0.0)
+    monkeypatch.setattr(watch, "_WAKE_MILLISECONDS", 50)
+    monkeypatch.setattr(watch, "_MAX_REST_SECONDS", 0.05)
+    stage = Stage(tmp_path)
+    stage.good = False
+    stage.main.write_text("names a file in another directory")
+    async with watched(stage):
+        await stage.next()
+        stage.good = True
+        await stage.next()
+    assert stage.active_stamps == stage.stamps()
