@@ -44,16 +44,22 @@ def parse_zone_file(
 
 
 def _missing_final_dot(rrsets: list["FileRRset"], origin: Name) -> list[Problem]:
-    """Report one name that ends in the zone's name twice; it is a warning if an MX is misplaced."""
-    twice = origin[:-1] + origin
-    doubled = [each for each in rrsets if names.is_below(each.owner, twice)]
-    if not doubled:
-        return []
-    exchanges = [each for each in doubled if each.rrset.rrtype == MX]
-    first = (exchanges or doubled)[0]
-    message = (
-        f"this name becomes {names.to_text(first.owner)} because the zone is appended: add a final"
-        " dot to the name, or to its $ORIGIN"
-    )
-    severity = Severity.WARNING if exchanges else Severity.INFO
-    return [Problem(first.file, first.line, 1, "", message, severity)]
+    """Report one name that ends in the zone's name twice; it is a warning if it misdirects mail."""
+    owners = {each.owner for each in rrsets}
+    of_mail: list[tuple[Name, FileRRset]] = []
+    for each in rrsets:
+        if each.rrset.rrtype == MX:
+            # A wildcard would give the mistyped MX host an address, so nothing else reports it.
+            exchanges = (rdata[2:].lower() for rdata in each.rrset.rdatas)
+            of_mail.append((each.owner, each))
+            of_mail += [(name, each) for name in exchanges if name not in owners]
+    of_all = [(each.owner, each) for each in rrsets]
+    for severity, candidates in ((Severity.WARNING, of_mail), (Severity.INFO, of_all)):
+        for name, each in candidates:
+            if names.is_below(name, origin[:-1] + origin):
+                message = (
+                    f"this name becomes {names.to_text(name)} because the zone is appended: add a"
+                    " final dot to the name, or to its $ORIGIN"
+                )
+                return [Problem(each.file, each.line, 1, "", message, severity)]
+    return []

@@ -23,6 +23,8 @@ def test_all_problems_are_errors_but_remarks() -> None:
     [
         ("$ORIGIN a.test\nwww A 192.0.2.1\n@ MX 10 mx", 3, "a.test.a.test.", Severity.WARNING),
         ("a.test MX 10 mx", 1, "a.test.a.test.", Severity.WARNING),
+        ("* A 192.0.2.1\n@ MX 10 mx.a.test", 2, "mx.a.test.a.test.", Severity.WARNING),
+        ("mx.a.test A 192.0.2.1\n@ MX 10 mx.a.test", 1, "mx.a.test.a.test.", Severity.INFO),
         ("@ MX 10 mx\nwww.a.test A 192.0.2.1", 2, "www.a.test.a.test.", Severity.INFO),
     ],
 )
