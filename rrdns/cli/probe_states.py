@@ -7,7 +7,7 @@ from dataclasses import replace
 from pathlib import Path
 
 from rrdns.health.check_state import CheckState
-from rrdns.health.state import TargetState, carried_over, configured, new_state
+from rrdns.health.state import TargetState, carried_over, configured, new_state, without_refusals
 from rrdns.model.assessment import Assessment
 from rrdns.model.targets import (
     CONTROL,
@@ -55,8 +55,7 @@ def first_states(
 
 
 def _without_refusals(state: TargetState) -> TargetState:
-    """Return a state in which the postmaster is asked for, however often it has been refused."""
-    return replace(state, memory=state.memory._replace(postmaster_refused_at=()))
+    return replace(state, memory=without_refusals(state.memory))
 
 
 def _state(entry: NodeEntry, now: float) -> TargetState:

@@ -41,6 +41,7 @@ class Flaps(NamedTuple):
     - `holds` counts consecutive holds.
     - `held_until` is when the current hold ends if no further check fails.
     - `before_fall` is this record as it would be without the latest fall.
+    - `follows_drain` is true from the end of a drain until the target has passed its checks.
     """
 
     down_since: float | None = None
@@ -51,6 +52,7 @@ class Flaps(NamedTuple):
     holds: int = 0
     held_until: float | None = None
     before_fall: "Flaps | None" = None
+    follows_drain: bool = False
 
     @property
     def is_flapping(self) -> bool:
@@ -71,6 +73,7 @@ class Observation(NamedTuple):
 
 
 STEADY: Final = Flaps()
+AFTER_DRAIN: Final = Flaps(follows_drain=True)
 
 
 def observe(flaps: Flaps, seen: Observation, now: float, settings: ProbeSettings) -> Flaps:

@@ -38,8 +38,9 @@ class Trait(Enum):
     - REJECTS: it rejects the postmaster or the control, and has not been removed for that.
     - UNCHECKED: it has no result yet.
     - HAS_PASSED and ALWAYS_FAILED describe its past, so they last through outages and restarts.
-    - UP: it is up, and its transaction check is configured. This has no subject and no family.
-    - MAY_BE_SLOW: the same, and its latest transaction was no quick pass.
+    - UP: its transaction check is configured, and it is up or only waits for that check's result.
+      This has no subject and no family.
+    - MAY_BE_SLOW: the same, and its latest transaction was slow or failed.
     """
 
     PASSES = auto()
@@ -158,13 +159,20 @@ def _groups(target: Target, state: TargetState) -> Iterator[Group]:
     settings = target.settings.transaction
     if settings is None:
         return
-    if state.verdict is Verdict.UP and not settings.is_implicit:
+    if not settings.is_implicit and (state.verdict is Verdict.UP or _is_returning(state)):
         yield Group(Trait.UP)
         if not was_quick(state, settings):
             yield Group(Trait.MAY_BE_SLOW)
     for subject in _subjects(settings):
         for trait in _traits(subject, state):
             yield Group(trait, subject, target.family)
+
+
+def _is_returning(state: TargetState) -> bool:
+    """Return whether a target waits for its checks, as all do after a shared outage or a reset."""
+    is_pending = state.assessment.is_pending and not state.failed
+    is_waiting = is_pending or state.returned_at is not None
+    return is_waiting and state.is_reachable and not state.fast.is_local
 
 
 def _subjects(settings: TransactionSettings) -> tuple[str, ...]:

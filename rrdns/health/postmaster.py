@@ -2,6 +2,9 @@
 
 It asks for the postmaster, because a proxy such as nginx answers everything before RCPT TO itself.
 A working node may refuse that sender or that recipient by policy, so only a change counts.
+
+Left alone, the check must not get the name server banned by a node that is in DNS, so it pauses
+after refusals. Meanwhile it stops at MAIL FROM, and the last refusal stands.
 """
 
 from dataclasses import replace
@@ -18,16 +21,15 @@ from rrdns.model.targets import (
     TransactionSettings,
 )
 
-# By default, fail2ban bans a client after five refusals within ten minutes. So a node gets at most
-# four in that time, shared among its addresses. The pauses normally leave one for `rrdns probe`.
+# By default, fail2ban bans a client at the fifth refusal. Its window does not slide: it only scales
+# its count down, until ten minutes have passed without a refusal. So a node gets at most four in a
+# series, shared among its addresses. The pauses normally leave one for `rrdns probe`.
 _MOST_REFUSALS: Final = 4
-_FIND_SECONDS: Final = 600.0
-_PAUSE_SECONDS_PER_ADDRESS: Final = 300.0
-# A deferral often ends by itself, and keeps the node out of DNS until it is asked again.
-_DEFERRAL_PAUSE_SECONDS: Final = 150.0
-# A node with a single address gets this many tries an hour without the pause.
+# The addresses of a node are checked up to 30 s apart, and ten minutes must be left between them.
+_PAUSE_SECONDS: Final = 660.0
+_PAUSE_SECONDS_PER_ADDRESS: Final = 330.0
+# A node with a single address gets this many tries before the pause, so a short fault costs little.
 _QUICK_TRIES: Final = 3
-_HOUR_SECONDS: Final = 3600.0
 # fail2ban's filter for Postfix counts these, but not the 421, 451 and 452 of a server in trouble.
 _COUNTED_DEFERRALS: Final = (450, 454)
 # Nor does it count this 450, with which postscreen ends its deep protocol tests.
@@ -44,13 +46,14 @@ def _counts_for_ban(result: ProbeResult) -> bool:
 def asks_for_postmaster(memory: Memory, check: CheckState, now: float, addresses: int) -> bool:
     """Return whether the check goes on to RCPT TO this time; the node has so many `addresses`.
 
-    Within fail2ban's limit, a pause delays neither the confirmation of a failure nor the return
-    from another failure.
+    A deferral that removes the node is always retried. Within fail2ban's limit, a pause delays
+    neither the confirmation of a rejection nor the return from another failure.
     """
-    refusals = sum(now - at <= _FIND_SECONDS for at in memory.postmaster_refused_at)
-    if refusals >= max(1, _MOST_REFUSALS // addresses):
+    if _is_trouble(memory.postmaster_refusal, memory) and (check.failures or check.failure):
+        return True
+    if len(_series(memory, now, addresses)) >= max(1, _MOST_REFUSALS // addresses):
         return False
-    has_other_failure = check.failure is not None and not _counts_for_ban(check.failure)
+    has_other_failure = check.failure is not None and not check.failure.is_rejection
     is_urgent = memory.postmaster and (check.failures == 1 or has_other_failure)
     return is_urgent or now >= memory.postmaster_paused_until
 
@@ -81,15 +84,26 @@ def judge_postmaster(
     if reply.ok:
         memory = memory.unpaused()._replace(postmaster=True, postmaster_refusal=None)
         return replace(reply, tested=TO_RCPT, memory=memory)
-    if _is_trouble(reply, memory) and not _counts_for_ban(reply):
-        return _judge_refusal(reply, settings, memory.unpaused())
-    return _judge_refusal(reply, settings, _paused(memory, reply, now, addresses))
+    if _is_deferral(reply, memory) and _is_deferral(memory.postmaster_refusal, memory):
+        # This removes the node. If these replies counted, the check would be blind on its return.
+        memory = memory.unpaused()._replace(postmaster_refused_at=())
+    elif _is_trouble(reply, memory) and not _counts_for_ban(reply):
+        memory = memory.unpaused()
+    else:
+        memory = _paused(memory, reply, now, addresses)
+    memory = memory._replace(postmaster_refusal=replace(reply, started_at=now))
+    return _judge_refusal(reply, settings, memory)
 
 
-def _is_trouble(reply: ProbeResult, memory: Memory) -> bool:
+def _is_deferral(reply: ProbeResult | None, memory: Memory) -> bool:
+    """Return whether a reply to RCPT TO is a 4xx that fails the check."""
+    return reply is not None and reply.reason is Reason.BUSY and memory.postmaster
+
+
+def _is_trouble(reply: ProbeResult | None, memory: Memory) -> bool:
     """Return whether a reply to RCPT TO means the same as it would at any other step."""
-    has_failed = reply.reason is Reason.BUSY and memory.postmaster
-    return has_failed or reply.reason in (Reason.TIMEOUT, Reason.RATE_LIMITED)
+    cannot_tell = reply is not None and reply.reason in (Reason.TIMEOUT, Reason.RATE_LIMITED)
+    return cannot_tell or _is_deferral(reply, memory)
 
 
 def _is_policy(reply: ProbeResult, memory: Memory) -> bool:
@@ -126,18 +140,21 @@ def _warning(reply: ProbeResult) -> CheckWarning:
     return CheckWarning(Caution.CONTROL_REJECTED, text)
 
 
+def _pause_seconds(addresses: int) -> float:
+    return max(_PAUSE_SECONDS, addresses * _PAUSE_SECONDS_PER_ADDRESS)
+
+
+def _series(memory: Memory, now: float, addresses: int) -> tuple[float, ...]:
+    """Return the times of the refusals since the last whole pause."""
+    times = memory.postmaster_refused_at
+    return times if times and now - times[-1] < _pause_seconds(addresses) else ()
+
+
 def _paused(memory: Memory, reply: ProbeResult, now: float, addresses: int) -> Memory:
-    """Return the memory after one more refusal of the postmaster."""
-    recent = [at for at in memory.postmaster_refused_at if now - at < _HOUR_SECONDS]
-    refused_at = (*recent, now)[-_MOST_REFUSALS:]
-    if addresses == 1 and len(refused_at) < _QUICK_TRIES and not _is_policy(reply, memory):
-        pause = 0.0
-    elif _is_trouble(reply, memory):
-        pause = _DEFERRAL_PAUSE_SECONDS
-    else:
-        pause = max(_FIND_SECONDS, addresses * _PAUSE_SECONDS_PER_ADDRESS)
-    return memory._replace(
-        postmaster_refusal=replace(reply, started_at=now),
-        postmaster_refused_at=refused_at,
-        postmaster_paused_until=now + pause,
-    )
+    """Return the memory after one more refusal that fail2ban may count."""
+    earlier = _series(memory, now, addresses)
+    refused_at = (*earlier, now)[-_MOST_REFUSALS:]
+    is_lasting = _is_policy(reply, memory) or (memory.postmaster_refusal and not earlier)
+    tries_again = addresses == 1 and len(refused_at) < _QUICK_TRIES and not is_lasting
+    pause = 0.0 if tries_again else _pause_seconds(addresses)
+    return memory._replace(postmaster_refused_at=refused_at, postmaster_paused_until=now + pause)

@@ -20,7 +20,7 @@ from rrdns.health.check_state import (
     rules,
     valid_seconds,
 )
-from rrdns.health.damping import STEADY, Flaps, Observation
+from rrdns.health.damping import AFTER_DRAIN, STEADY, Flaps, Observation
 from rrdns.health.load import IDLE, Load
 from rrdns.model.assessment import UNASSESSED, Assessment
 from rrdns.model.targets import (
@@ -69,6 +69,8 @@ class TargetState:
     - `is_new`: a reload has added its node, and it has not been in DNS yet.
     - `suspicion` is a result that does not count until it has been compared with other nodes.
     - `returned_at` is when it came back from an outage, until test messages have been sent since.
+    - `was_slow`: it shared a delay with other nodes, and no transaction has got through or stalled
+      since. So an outage does not make a slow node look as if it had begun to stall.
     """
 
     since: float
@@ -84,6 +86,7 @@ class TargetState:
     is_new: bool = False
     suspicion: Suspicion | None = None
     returned_at: float | None = None
+    was_slow: bool = False
 
     @property
     def verdict(self) -> Verdict:
@@ -99,6 +102,12 @@ class TargetState:
     def is_reachable(self) -> bool:
         """Whether a transaction is worth trying: the fast check is not down, or is recovering."""
         return self.fast.verdict is not Verdict.DOWN or self.fast.successes > 0
+
+    @property
+    def shares_delay(self) -> bool:
+        """Whether other nodes have been as slow as this one, so that it gets more time."""
+        last = self.checks.get(CheckKind.TRANSACTION, UNCHECKED).last
+        return self.was_slow or bool(last and last.warning and last.warning.caution is Caution.SLOW)
 
     @property
     def failed(self) -> Checks:
@@ -157,6 +166,8 @@ def step(
         state = _recovering(state, before.fast, now, settings)
     elif kind is CheckKind.TRANSACTION:
         state = _after_transaction(state, result, settings)
+        was_slow = before.shares_delay and result.reason not in (Reason.OK, Reason.STALLS)
+        state = state if was_slow == state.was_slow else replace(state, was_slow=was_slow)
     if kind in state.owed and state.checks[kind].verdict is Verdict.UP:
         state = replace(state, must_pass=state.must_pass - {kind})
     # Load and flap damping read the new verdict. They rarely change, and then it is assessed again.
@@ -193,12 +204,20 @@ def _recovering(
     if state.fast.successes == 1:
         can_remove = transaction and transaction.samples and transaction.removes_unfiltered
         waits = can_remove and CheckKind.TRANSACTION not in state.failed
-        # A restart is the usual repair of a node that refuses the postmaster.
-        memory = state.memory.unpaused() if state.memory.postmaster else state.memory
+        memory = state.memory
+        if memory.postmaster:
+            # A restart is the usual repair. fail2ban's limit protects only a node that is in DNS.
+            is_out = CheckKind.TRANSACTION in state.failed
+            memory = without_refusals(memory) if is_out else memory.unpaused()
         state = replace(state, returned_at=now if waits else None, memory=memory)
     if state.returned_at is None:
         return state
     return with_fast(state, replace(state.fast, verdict=Verdict.DOWN, failure=earlier.failure))
+
+
+def without_refusals(memory: Memory) -> Memory:
+    """Return a memory with which the postmaster is asked for, however often it has been refused."""
+    return memory.unpaused()._replace(postmaster_refused_at=())
 
 
 def _after_transaction(
@@ -232,6 +251,9 @@ def damped(
     if state.override is not None or state.assessment.is_draining:
         # Reboots during maintenance do not count as flapping.
         flaps = STEADY
+    elif state.flaps.follows_drain:
+        # The node may still be starting, so its maintenance lasts until it has passed its checks.
+        flaps = STEADY if state.assessment.counts_as_healthy else state.flaps
     else:
         is_down, has_failed = state.verdict is Verdict.DOWN, result.reason in _FLAP_REASONS
         seen = Observation(is_down, has_failed, state.fast.failures > 0)
@@ -265,8 +287,8 @@ def _through_drain(before: TargetState, state: TargetState, settings: ProbeSetti
         for kind, check in state.checks.items()
     }
     assessment = state.assessment._replace(is_pending=True)
-    memory = state.memory.unpaused()
-    return replace(state, checks=checks, assessment=assessment, memory=memory, suspicion=None)
+    state = replace(state, checks=checks, assessment=assessment, suspicion=None)
+    return replace(state, memory=without_refusals(state.memory), flaps=AFTER_DRAIN)
 
 
 def _certificates(
@@ -434,8 +456,6 @@ def reset(state: TargetState, now: float, settings: ProbeSettings) -> TargetStat
         {kind: check if kept.get(kind) else UNCHECKED for kind, check in state.checks.items()},
         # Senders see an invalid certificate, whatever rrdns has forgotten.
         state.certificates,
-        # fail2ban does not forget either.
-        Memory(postmaster_refused_at=state.memory.postmaster_refused_at),
         override=state.override,
         override_at=now,
         is_new=state.is_new,

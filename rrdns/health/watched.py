@@ -79,7 +79,11 @@ class WatchedTarget:
             # Comparisons must wait for this node's reply to the new check.
             check = replace(state.checks[kind], last=None)
             state = replace(state, checks={**state.checks, kind: check})
+        shortened = valid_seconds(self.target.settings) - valid_seconds(target.settings)
         self.target, self.state = target, state
+        if shortened > 0:
+            # The last result is as old as the old interval allowed, and must last until the next.
+            self.excuse(shortened, now)
 
     def is_overdue(self, probing_seconds: float) -> bool:
         """Return whether a probe is so much slower than the last one that a second should start.
@@ -149,9 +153,9 @@ class WatchedTarget:
         """Return whether a probe has been running for longer than all its deadlines allow."""
         return probing_seconds > valid_seconds(self.target.settings) + _HUNG_SECONDS
 
-    def excuse(self, stall_seconds: float, now: float) -> None:
-        """Deduct an event loop stall from the age of the verdict and of the last result."""
-        self.quiet_since = min(now, self.quiet_since + stall_seconds)
+    def excuse(self, seconds: float, now: float) -> None:
+        """Deduct a time, such as an event loop stall, from the age of the last result."""
+        self.quiet_since = min(now, self.quiet_since + seconds)
         if (fast := self.state.fast).renewed_at is not None:
-            renewed_at = min(now, fast.renewed_at + stall_seconds)
+            renewed_at = min(now, fast.renewed_at + seconds)
             self.state = with_fast(self.state, replace(fast, renewed_at=renewed_at))

@@ -155,9 +155,9 @@ def _is_full(one: Candidate) -> bool:
 def nodes_to_hold_out(candidates: Sequence[Candidate], amid_load: set[str]) -> set[str]:
     """Return the flapping nodes that flap damping may remove from DNS.
 
-    The quota is a third of all nodes, or one node if there are two. A flapping node keeps its place
-    in the quota while it is down. Otherwise a second node would be removed and restored each time
-    the first one flaps.
+    One node may always be held out. More are held out only while two other nodes work for each of
+    them, which is a third of a healthy fleet. A flapping node keeps its place in this quota while
+    it is down. Otherwise a second node would be removed and restored each time the first one flaps.
 
     Overloaded nodes are exempt. Under load the host needs every node that works at times, and 421
     replies from two nodes indicate load rather than a fault.
@@ -173,4 +173,11 @@ def nodes_to_hold_out(candidates: Sequence[Candidate], amid_load: set[str]) -> s
         and each.node in nodes
         and each.node not in needed
     )
-    return set(list(flapping)[: max(1, len(nodes) // 3)])
+    working = {each.node for each in candidates if each.is_working} if flapping else set()
+    held: set[str] = set()
+    for node in flapping:
+        working.discard(node)
+        if held and len(working) < 2 * (len(held) + 1):
+            break
+        held.add(node)
+    return held
