@@ -51,8 +51,7 @@ async def check_transaction(
 
     `addresses` is the number of the node's addresses in the target's family.
     """
-    last = state.checks[CheckKind.TRANSACTION].last
-    is_patient = bool(last and last.warning and last.warning.caution is Caution.SLOW)
+    is_patient = state.shares_delay
     patience = _PATIENCE if is_patient else 1
     started_at = asyncio.get_running_loop().time()
     result = await _transact(target, state, helo, transcript, patience, addresses)
