@@ -66,11 +66,11 @@ class TargetState:
     - `memory` is what earlier transactions have shown.
     - `override` is the state that an operator has forced, and `override_at` when that last changed.
     - `must_pass` are the checks that were up before or during a drain, and have not passed since.
-    - `is_new`: a reload has added its node, and it has not been in DNS yet.
+    - `is_new` is true if a reload has added its node, and it has not been in DNS yet.
     - `suspicion` is a result that does not count until it has been compared with other nodes.
     - `returned_at` is when it came back from an outage, until test messages have been sent since.
-    - `was_slow`: it shared a delay with other nodes, and no transaction has got through or stalled
-      since. So an outage does not make a slow node look as if it had begun to stall.
+    - `was_slow` is true if it shared a delay with other nodes, and no transaction has passed or
+      stalled since. So an outage does not make a slow node look as if it had begun to stall.
     """
 
     since: float
@@ -383,7 +383,7 @@ def carried_over(
     verdict of down, so that a dead node does not return to DNS, and a working one does not leave.
 
     `nodes` names each target's node. A further address of a node that has been in DNS is not new.
-    Neither is any, if all were replaced: as at a first start, there is no fleet to measure up to.
+    If all targets were replaced, none is new, because there is no older node to compare them with.
     """
     wanted = {target.key: target.settings for target in targets}
     replaced = {

@@ -18,7 +18,8 @@ from rrdns.health.fleet import Fleet, Group, Trait, is_out_for, was_quick
 from rrdns.health.state import Suspicion, TargetState
 from rrdns.model.targets import CONTROL, CheckKind, Family, ProbeResult, Reason, Target
 
-# Each of these that fails too asks as many again, so a single witness is soon found in any fleet.
+# A suspect asks this many nodes. Each one that fails too asks as many again, so a single witness is
+# soon found in any fleet.
 _ASKED_AT_ONCE: Final = 2
 # A comparison waits for at most this many timeouts: the greeting and three slow test messages.
 _TIMEOUTS: Final = 4
@@ -62,7 +63,8 @@ def compare(
 def stall_peers(target: Target, state: TargetState, fleet: Fleet) -> Group:
     """Return the nodes that must be slow too, if a node that stalls is to stay in DNS.
 
-    Quick nodes are no witnesses against a majority that has not been quick, as after a restart.
+    Normally these are all nodes that are up. But if this node and at least half of the others have
+    no quick pass on record, as after a restart, the quick nodes are left out of the comparison.
     """
     everyone, alike = Group(Trait.UP), Group(Trait.MAY_BE_SLOW)
     settings = target.settings.transaction

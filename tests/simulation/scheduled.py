@@ -5,6 +5,7 @@ from typing import NamedTuple
 from unittest.mock import patch
 
 from rrdns.prober.scheduler import Scheduler
+from simulation import timed_properties
 from simulation.name_servers import QUICK_SECONDS, SETTLE_SECONDS, Moment, state_after
 from simulation.network import Network
 from simulation.setups import SETUPS, configuration
@@ -109,3 +110,12 @@ async def through_the_scheduler(name, words, seconds=SETTLE_SECONDS, spacing="to
         for scheduler in servers.schedulers.values():
             await scheduler.close()
         return servers.phases
+
+
+async def assert_timely(sequence, seconds, spacing="staggered"):
+    """Run a setup and its events, check the timed properties, and return the phases."""
+    setup, *words = sequence.split()
+    phases = await through_the_scheduler(setup, words, seconds, spacing)
+    found = timed_properties.violations(phases)
+    assert not found, f'make simulate ARGS="{sequence}"  # {"; ".join(found)}'
+    return phases

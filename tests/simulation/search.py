@@ -100,6 +100,14 @@ class Search:
                 await self.judge(words[: end + 1])
         await self.shorten()
 
+    async def at_length(self):
+        """Judge every two events and some longer sequences."""
+        await self.every_sequence(2)
+        await self.random_sequences(40, 6)
+
+    def assert_no_failure(self):
+        assert not self.failures, "\n".join(["replay with:", *self.report()])
+
     async def shorten(self):
         """Leave events out of the failing sequences, for as long as they still fail."""
         tried = set()

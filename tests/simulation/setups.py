@@ -69,6 +69,9 @@ SEARCHED = {
 }
 SETUPS = SEARCHED | {
     "two-addresses": Setup("default two-addresses"),
+    "two-addresses-samples": Setup("samples scanner two-addresses"),
+    "two-addresses-agent": Setup("default agent two-addresses", tiers=(1, 1)),
+    "all-slow": Setup("samples scanner", at_first="slow-filter"),
     "one-quick": Setup("samples scanner", at_first="slow-filter:2-3"),
     "fleet-five-quick": _fleet("samples scanner", "slow-filter:6-12", ""),
     "balancer": Setup("samples scanner fallback", pools=True),

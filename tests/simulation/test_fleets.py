@@ -18,6 +18,5 @@ def anyio_backend():
 async def test_every_two_events_and_longer_sequences(setup):
     with Network().plugged_in() as network:
         search = Search(setup, network)
-        await search.every_sequence(2)
-        await search.random_sequences(40, 6)
-    assert not search.failures, "\n".join(["replay with:", *search.report()])
+        await search.at_length()
+    search.assert_no_failure()

@@ -126,10 +126,6 @@ def network():
         yield plugged_in
 
 
-def assert_no_failure(search):
-    assert not search.failures, "\n".join(["replay with:", *search.report()])
-
-
 @pytest.mark.parametrize("situation", SITUATIONS)
 @in_virtual_time
 async def test_a_situation(network, situation):
@@ -137,7 +133,7 @@ async def test_a_situation(network, situation):
     setup, *words = sequence.split()
     search = Search(setup, network)
     await search.judge(tuple(words))
-    assert_no_failure(search)
+    search.assert_no_failure()
     assert (await search.settled(tuple(words))).returned("ns1") == returned
 
 
@@ -147,7 +143,7 @@ async def test_each_lookalike_is_needed(network, row):
     setup, *words = row.example.split()
     search = Search(setup, network)
     await search.judge(tuple(words))
-    assert_no_failure(search)
+    search.assert_no_failure()
     assert list(search.explained) == [row.world]
 
 
@@ -218,7 +214,7 @@ async def test_every_single_event(network, setup):
     search = Search(setup, network)
     await search.every_sequence(1)
     await search.random_sequences(1, 4)
-    assert_no_failure(search)
+    search.assert_no_failure()
 
 
 @pytest.mark.slow
@@ -226,9 +222,8 @@ async def test_every_single_event(network, setup):
 @in_virtual_time
 async def test_every_two_events_and_longer_sequences(network, setup):
     search = Search(setup, network)
-    await search.every_sequence(2)
-    await search.random_sequences(40, 6)
-    assert_no_failure(search)
+    await search.at_length()
+    search.assert_no_failure()
 
 
 @pytest.mark.slow

@@ -1,18 +1,12 @@
 """The rules keep their properties at every moment, and their times, in the real scheduler."""
 
-import asyncio
-
 import pytest
 from support.stages.scheduler import VIRTUAL_TIME
 
-from rrdns.health.state import new_state
-from rrdns.prober.single_run import run_once
-from simulation import timed_properties
-from simulation.network import Network
-from simulation.scheduled import SPACINGS, through_the_scheduler
+from simulation.scheduled import SPACINGS, assert_timely, through_the_scheduler
 from simulation.search import random_sequence
-from simulation.setups import FLEETS, SETUPS, configuration
-from simulation.world import Event, World
+from simulation.setups import FLEETS
+from simulation.world import World
 
 # A sequence, and the seconds that pass after each of its events.
 SEQUENCES = {
@@ -43,31 +37,6 @@ LONG_SEQUENCES = {
 @pytest.fixture
 def anyio_backend():
     return VIRTUAL_TIME
-
-
-async def assert_timely(sequence, seconds, spacing):
-    setup, *words = sequence.split()
-    phases = await through_the_scheduler(setup, words, seconds, spacing)
-    found = timed_properties.violations(phases)
-    assert not found, f'make simulate ARGS="{sequence}"  # {"; ".join(found)}'
-
-
-@pytest.mark.parametrize(("slow", "fails"), [("1", True), ("1-2", False), ("all", False)])
-def test_probe_without_a_server_compares_a_slow_node(monkeypatch, slow, fails):
-    _, index, _ = configuration(SETUPS["samples"], 3)
-    nodes = {each: index.used_by[each.key] for each in index.targets}
-    states = {each: new_state(each.settings, 0.0) for each in nodes}
-    with Network().plugged_in() as network:
-        network.world = World.of(SETUPS["samples"]).after(Event.of(f"slow-filter:{slow}"))
-        monkeypatch.setattr("rrdns.prober.single_run.probe_hosts", network.probe)
-        (outcome,) = asyncio.run(run_once(list(nodes)[:1], nodes, states))
-    assert bool(outcome.state.failed) is fails
-
-
-async def test_a_late_return_is_reported(monkeypatch):
-    monkeypatch.setattr("rrdns.health.state._after_transaction", lambda state, *_: state)
-    with pytest.raises(AssertionError, match="property 10: not back within"):
-        await assert_timely("two-nodes off:1 end-off:1", 5, "together")
 
 
 @pytest.mark.parametrize("sequence", SEQUENCES)

@@ -42,6 +42,13 @@ def after(events, settings=SETTINGS):
     return state
 
 
+@pytest.mark.parametrize(("outages", "is_held"), [(1, False), (2, True)])
+def test_an_outage_that_outlasts_a_drain_is_no_flap(outages, is_held):
+    outage = " t- t- t+ t+"
+    state = after("f+ t+ a+ drain t- t- undrain t- f+ a+ t+ t+" + outage * outages)
+    assert (state.verdict, state.assessment.is_damped) == (Verdict.UP, is_held)
+
+
 @pytest.mark.parametrize(
     ("events", "label", "awaited"),
     [

@@ -1,9 +1,10 @@
 """Tests how the default transaction check is judged, and how often it asks for the postmaster."""
 
 import pytest
+from support.smtp.fail2ban import Fail2ban
 
 from rrdns.health.postmaster import asks_for_postmaster, judge_postmaster, judge_sender
-from rrdns.health.state import new_state, next_seconds, overridden, step
+from rrdns.health.state import new_state, next_seconds, overridden, reset, step
 from rrdns.model.targets import (
     Caution,
     Check,
@@ -68,7 +69,7 @@ def run(letters, *, has_witness=False, addresses=1):
         ("+55555", (Reason.OK, Caution.CONTROL_REJECTED), "mail"),
         # A past block list entry does not switch the check off.
         ("+54", REFUSES, None),
-        ("5" + "+" * 20 + "4", REFUSES, None),
+        ("5" + "+" * 22 + "4", REFUSES, None),
         ("n", (Reason.INCONCLUSIVE, None), None),
         ("+n", (Reason.INCONCLUSIVE, Caution.INCONCLUSIVE), None),
         ("5n", (Reason.INCONCLUSIVE, Caution.INCONCLUSIVE), None),
@@ -90,7 +91,7 @@ def test_only_a_change_counts(letters, expected, last_step):
         # Neither the pause nor another failure in between returns the node.
         ("+555" + "5" * 20, Verdict.DOWN),
         ("+555mm555", Verdict.DOWN),
-        ("+555" + "+" * 62, Verdict.UP),
+        ("+555" + "+" * 68, Verdict.UP),
     ],
 )
 def test_a_node_that_begins_to_reject_is_out_beside_a_witness(letters, verdict):
@@ -98,21 +99,21 @@ def test_a_node_that_begins_to_reject_is_out_beside_a_witness(letters, verdict):
 
 
 def test_a_rejection_is_over_when_the_node_greylists_instead():
-    assert run("+555" + "g" * 65, has_witness=True)[0].verdict is Verdict.UP
+    assert run("+555" + "g" * 70, has_witness=True)[0].verdict is Verdict.UP
 
 
 @pytest.mark.parametrize("has_witness", [False, True])
 @pytest.mark.parametrize("addresses", [1, 2, 4])
-@pytest.mark.parametrize("letters", ["5", "4", "+5", "+g", "+d", "+5+", "+5mm"])
-def test_fail2ban_never_counts_five_refusals_in_ten_minutes(letters, addresses, has_witness):
+@pytest.mark.parametrize("letters", ["5", "4", "+5", "+g", "+d+", "d", "+5+", "+5mm"])
+def test_fail2ban_does_not_ban(letters, addresses, has_witness):
     _, refused = run(
         letters[0] + ((letters[1:] or letters) * 500)[:500],
         has_witness=has_witness,
         addresses=addresses,
     )
-    most = max(sum(0 <= other - at < 600 for other in refused) for at in refused)
-    assert most * addresses < 5
-    assert len(refused) >= 5
+    jail = Fail2ban()
+    assert not any(jail.bans_after(at) for at in refused for _ in range(addresses))
+    assert len(refused) >= 3
 
 
 def test_a_deferral_that_fail2ban_ignores_is_retried_without_a_pause():
@@ -120,9 +121,11 @@ def test_a_deferral_that_fail2ban_ignores_is_retried_without_a_pause():
     assert run("+p+", addresses=4)[0].verdict is Verdict.UP
 
 
-def test_any_other_deferral_stands_during_a_short_pause():
-    assert run("+ddd" + "+" * 14)[0].verdict is Verdict.DOWN
-    assert run("+ddd" + "+" * 16)[0].verdict is Verdict.UP
+@pytest.mark.parametrize("addresses", [1, 2, 4])
+def test_so_is_any_deferral_that_removes_the_node(addresses):
+    assert run("+dddddd", addresses=addresses)[0].verdict is Verdict.DOWN
+    assert run("+dddddd++", addresses=addresses)[0].verdict is Verdict.UP
+    assert run("+dddddd++dd", addresses=addresses)[0].verdict is Verdict.DOWN
 
 
 def test_a_repeated_refusal_keeps_its_time():
@@ -132,12 +135,17 @@ def test_a_repeated_refusal_keeps_its_time():
     assert check.last.started_at == check.failed_at == refused[-1] < check.last_at
 
 
-def test_the_end_of_a_drain_ends_the_pause():
-    state, _ = run("+555", has_witness=True)
-    assert not asks_for_postmaster(state.memory, state.checks[KIND], 100.0, 1)
-    for override in (Verdict.DOWN, None):
-        state = overridden(state, override, 100.0, SETTINGS)
-    assert asks_for_postmaster(state.memory, state.checks[KIND], 100.0, 1)
+@pytest.mark.parametrize("addresses", [1, 2, 4])
+def test_an_undrain_or_a_reset_ends_the_pause(addresses):
+    def asks(state):
+        return asks_for_postmaster(state.memory, state.checks[KIND], 100.0, addresses)
+
+    state, _ = run("+555", has_witness=True, addresses=addresses)
+    drained = overridden(state, Verdict.DOWN, 100.0, SETTINGS)
+    assert not asks(state)
+    assert not asks(drained)
+    assert asks(overridden(drained, None, 100.0, SETTINGS))
+    assert asks(reset(state, 100.0, SETTINGS))
 
 
 def test_after_a_drain_the_default_check_needs_only_a_result():

@@ -6,7 +6,10 @@ import pytest
 
 from rrdns.health.state import carried_over, new_state, next_seconds, reset, step
 from rrdns.model.targets import (
+    Caution,
     CheckKind,
+    CheckWarning,
+    Memory,
     ProbeResult,
     ProbeSettings,
     Reason,
@@ -26,6 +29,8 @@ RESULTS = {
     "g": (CheckKind.TRANSACTION, ProbeResult(Reason.GREYLISTED, "rcpt", 450)),
     "d": (CheckKind.TRANSACTION, ProbeResult(Reason.REFUSES_MAIL, "mail", 451)),
     "u": (CheckKind.TRANSACTION, ProbeResult(Reason.UNFILTERED, "message", missed=("eicar",))),
+    "s": (CheckKind.TRANSACTION, ProbeResult(Reason.OK, warning=CheckWarning(Caution.SLOW, ""))),
+    "t": (CheckKind.TRANSACTION, ProbeResult(Reason.STALLS, "message")),
 }
 
 
@@ -45,6 +50,23 @@ def test_a_transaction_that_does_not_fail_ends_the_outage_without_a_hold(letters
 @pytest.mark.parametrize("letters", ["++++", "+p+", "+++o", "+++d", "+++u", "+p-+++"])
 def test_until_then_the_node_is_down(letters):
     assert after_an_outage(letters).verdict is Verdict.DOWN
+
+
+@pytest.mark.parametrize(
+    ("letters", "shares_delay"),
+    [("d", False), ("s", True), ("sd", True), ("sddg", True), ("sdp", False), ("sdt", False)],
+)
+def test_a_shared_delay_is_remembered_until_a_transaction_passes_or_stalls(letters, shares_delay):
+    assert after_an_outage(letters).shares_delay is shares_delay
+
+
+@pytest.mark.parametrize(("letters", "refused_at"), [("--", (0.0,)), ("dd--", ())])
+def test_a_restart_ends_the_pause_and_also_the_limit_if_the_node_is_out(letters, refused_at):
+    memory = Memory(postmaster=True, postmaster_paused_until=660.0, postmaster_refused_at=(0.0,))
+    state = replace(after_an_outage(letters), memory=memory)
+    assert step(state, *RESULTS["+"], 9.0, SETTINGS).memory == Memory(
+        postmaster=True, postmaster_refused_at=refused_at
+    )
 
 
 def test_the_fast_check_does_not_hurry_while_it_waits():

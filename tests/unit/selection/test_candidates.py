@@ -49,6 +49,10 @@ def test_a_full_node_is_marked_and_explained():
         ("h h u", 1, "23"),
         ("h h h u u u", 1, "3456"),
         ("h h u u u", 1, "2345"),
+        # Nodes that have failed do not count toward the quota.
+        ("h h h h h d d d d", 1, "2345"),
+        ("h h u u u u d d d", 1, "3456"),
+        ("h h u u u d", 1, "2345"),
         # A flapping node that is down still uses up the flap damping quota, so the second one stays
         # in DNS.
         ("H h u", 1, "23"),

@@ -1,4 +1,20 @@
-"""Failing open: which addresses are returned, and how many while another host is healthy."""
+"""Failing open: which addresses are returned, and how many while another host is healthy.
+
+Each word of a situation is one address: an optional tier, and a letter for its state.
+
+| letter | the address | letter | the address |
+|---|---|---|---|
+| u | is up | t | defers mail |
+| d | is down for an unknown cause | r | rejects the checks |
+| p, ? | is pending, or unknown | v | delivers mail unfiltered |
+| c | refuses connections | k | keeps mail in its queue |
+| s | stalls | m | fails the command check |
+| x | has an invalid certificate | a | is drained by its agent |
+| l | cannot be checked | C, K, T | has two failures: r and c, r and k, k and t |
+
+`CONDITIONS` in `support/worlds/hosts.py` defines these and the rarer letters. A result lists the
+addresses by position, and ends in `*` if they take turns.
+"""
 
 from dataclasses import replace
 
