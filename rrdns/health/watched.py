@@ -9,7 +9,7 @@ from typing import Final
 from rrdns.health.check_state import valid_seconds
 from rrdns.health.events import describe_target
 from rrdns.health.slowdown import slowed_seconds
-from rrdns.health.state import TargetState, configured, with_fast
+from rrdns.health.state import TargetState, configured, expired, with_fast
 from rrdns.model.hosts import OWN_ADDRESS
 from rrdns.model.targets import Caution, Check, CheckKind, ProbeResult, Reason, Target, Verdict
 
@@ -42,6 +42,7 @@ class WatchedTarget:
     """A target, the nodes that use it (as log text), and its state.
 
     - `addresses` counts the addresses that its node has in the same family.
+    - `adopted_at` is when its checks began with their present settings.
     - `quiet_since` is the time of the last probe result, moved forward by any time spent queued.
     - `void_since` is when event loop stalls began to cause results to be discarded.
     - `refused_since` is when the local firewall began to reject the probes.
@@ -55,6 +56,7 @@ class WatchedTarget:
     state: TargetState
     quiet_since: float
     addresses: int = 1
+    adopted_at: float = float("-inf")
     void_since: float | None = None
     refused_since: float | None = None
     passed_probe_started: float = float("-inf")
@@ -79,11 +81,18 @@ class WatchedTarget:
             # Comparisons must wait for this node's reply to the new check.
             check = replace(state.checks[kind], last=None)
             state = replace(state, checks={**state.checks, kind: check})
-        shortened = valid_seconds(self.target.settings) - valid_seconds(target.settings)
         self.target, self.state = target, state
-        if shortened > 0:
-            # The last result is as old as the old interval allowed, and must last until the next.
-            self.excuse(shortened, now)
+        self.adopted_at = self.quiet_since = now
+
+    def aged(self, now: float) -> TargetState:
+        """Return the state, without the fast check's verdict if that has expired.
+
+        A verdict from before a reload or a restart may be older than the present settings allow.
+        It lasts until the checks have had the time to renew it, or a hanging node would return.
+        """
+        settings = self.target.settings
+        is_early = now - self.adopted_at <= valid_seconds(settings)
+        return self.state if is_early else expired(self.state, now, settings)
 
     def is_overdue(self, probing_seconds: float) -> bool:
         """Return whether a probe is so much slower than the last one that a second should start.
@@ -153,9 +162,9 @@ class WatchedTarget:
         """Return whether a probe has been running for longer than all its deadlines allow."""
         return probing_seconds > valid_seconds(self.target.settings) + _HUNG_SECONDS
 
-    def excuse(self, seconds: float, now: float) -> None:
-        """Deduct a time, such as an event loop stall, from the age of the last result."""
-        self.quiet_since = min(now, self.quiet_since + seconds)
+    def excuse(self, stall_seconds: float, now: float) -> None:
+        """Deduct an event loop stall from the age of the verdict and of the last result."""
+        self.quiet_since = min(now, self.quiet_since + stall_seconds)
         if (fast := self.state.fast).renewed_at is not None:
-            renewed_at = min(now, fast.renewed_at + seconds)
+            renewed_at = min(now, fast.renewed_at + stall_seconds)
             self.state = with_fast(self.state, replace(fast, renewed_at=renewed_at))

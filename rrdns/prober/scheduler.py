@@ -23,7 +23,6 @@ from rrdns.health.state import (
     COMPARE_SECONDS,
     TargetState,
     damped,
-    expired,
     new_state,
     next_seconds,
     outvoted,
@@ -477,7 +476,7 @@ class Scheduler:
         stuck = []
         self.starved = sum(watched.is_starved(now) for watched in self._watched.values())
         for key, watched in self._watched.items():
-            if (state := expired(watched.state, now, watched.target.settings)) is not watched.state:
+            if (state := watched.aged(now)) is not watched.state:
                 self._enter(watched, state)
             if watched.is_stuck(now) and watched.is_stuck(now - agenda.waiting_seconds(key, now)):
                 stuck.append(key)

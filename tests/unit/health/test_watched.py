@@ -4,7 +4,7 @@ from dataclasses import replace
 
 from support.worlds.assessments import fast_step, fresh
 
-from rrdns.health.state import expired, new_state, step
+from rrdns.health.state import new_state, step
 from rrdns.health.watched import Passed, WatchedTarget
 from rrdns.model.targets import (
     Check,
@@ -48,9 +48,9 @@ def test_a_shorter_interval_does_not_expire_the_verdict() -> None:
     watched = up(100)
     watched.adopt(Target("192.0.2.1", replace(SETTINGS, interval_seconds=60.0)), 100)
     watched.adopt(Target("192.0.2.1", SETTINGS), 150)
-    assert expired(watched.state, 150 + HOLDS, SETTINGS).verdict is Verdict.UP
+    assert watched.aged(150 + HOLDS).verdict is Verdict.UP
     assert not watched.is_stuck(150 + HOLDS)
-    assert expired(watched.state, 150.1 + HOLDS, SETTINGS).verdict is Verdict.UNKNOWN
+    assert watched.aged(150.1 + HOLDS).verdict is Verdict.UNKNOWN
 
 
 def test_lateness_excuses_results_but_not_for_ever() -> None:
