@@ -249,7 +249,6 @@ async def test_the_real_scheduler_gives_the_same_result(setup):
             "n1 rejects each test message, but n2, n3, n4 and 8",
         ),
         ("default limited:1 listed:all", "2 of 3 nodes in DNS have begun to reject"),
-        ("default bounces-rcpt:1", "`rrdns probe` repeats it now"),
     ],
 )
 @in_virtual_time
@@ -257,3 +256,10 @@ async def test_the_status_says_which_nodes_do_what(network, sequence, words):
     setup, *events = sequence.split()
     headline = (await Search(setup, network).settled(tuple(events))).headline("ns1")
     assert words in "; ".join([headline.flow, *(each.text for each in headline.concerns)])
+
+
+@in_virtual_time
+async def test_the_status_says_that_the_check_is_paused(network):
+    moment = await Search("default", network).soon_after(("repair", "bounces-rcpt:1", "+repair"))
+    concerns = moment.headline("ns1").concerns
+    assert any("`rrdns probe` repeats it now" in each.text for each in concerns)
