@@ -44,6 +44,15 @@ def test_stuck_and_hung() -> None:
     assert not unprobed.is_stuck(1000)
 
 
+def test_a_shorter_interval_does_not_expire_the_verdict() -> None:
+    watched = up(100)
+    watched.adopt(Target("192.0.2.1", replace(SETTINGS, interval_seconds=60.0)), 100)
+    watched.adopt(Target("192.0.2.1", SETTINGS), 150)
+    assert watched.aged(150 + HOLDS).verdict is Verdict.UP
+    assert not watched.is_stuck(150 + HOLDS)
+    assert watched.aged(150.1 + HOLDS).verdict is Verdict.UNKNOWN
+
+
 def test_lateness_excuses_results_but_not_for_ever() -> None:
     watched = up(100)
     assert watched.excuses_lateness(100, is_late=True)
