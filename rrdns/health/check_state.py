@@ -18,6 +18,7 @@ from rrdns.model.targets import (
     ProbeResult,
     ProbeSettings,
     Reason,
+    Spellings,
     Verdict,
 )
 
@@ -83,6 +84,7 @@ class CheckState:
       `failed_at` is its time.
     - `last` is the latest result, even if it could not tell. `last_at` is its time.
     - `renewed_at` is the time of the latest success or failure; None after the verdict has expired.
+    - `spellings` is None until a check with a configured sender or recipient has run.
     """
 
     verdict: Verdict = Verdict.UNKNOWN
@@ -94,6 +96,7 @@ class CheckState:
     renewed_at: float | None = None
     slowdown: Slowdown | None = None
     failed_at: float | None = None
+    spellings: Spellings | None = None
 
     @property
     def is_confirming(self) -> bool:
@@ -127,6 +130,7 @@ def after_result(check: CheckState, result: ProbeResult, now: float, rules: Rule
     rate limit says nothing about the node, so the results on either side of it are consecutive.
     """
     slowdown = next_slowdown(check.slowdown, result, now, rules.interval_seconds)
+    spellings = result.spellings or check.spellings
     # A certificate that is invalid for some hosts affects only those hosts.
     has_passed = result.ok or result.is_unfit
     if has_passed or result.reason.is_failure:
@@ -146,7 +150,7 @@ def after_result(check: CheckState, result: ProbeResult, now: float, rules: Rule
             check = replace(check, verdict=Verdict.UNKNOWN)
         if result.reason is not Reason.RATE_LIMITED:
             check = replace(check, successes=0, failures=0)
-    return replace(check, last=result, last_at=now, slowdown=slowdown)
+    return replace(check, last=result, last_at=now, slowdown=slowdown, spellings=spellings)
 
 
 def counted(check: CheckState, *, has_passed: bool, fall: int, rise: int) -> CheckState:

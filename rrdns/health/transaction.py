@@ -30,6 +30,7 @@ Replies = Mapping[str, ProbeResult]
 _SHALLOW_CHECKS: Final = frozenset({Check.NONE, Check.TCP, Check.BANNER})
 # rspamd sends this reply text both for greylisting and when a scanner has failed.
 _RSPAMD_SOFT_REJECT: Final = "4.7.1 Try again later"
+_SOFT_REJECT_CAUSES: Final = "rspamd replies so if it greylists, or if its virus scanner has failed"
 TO_MAIL: Final = ("tcp", "banner", "ehlo", "mail")
 TO_RCPT: Final = (*TO_MAIL, "rcpt")
 _CLOSING: Final = 421
@@ -52,7 +53,11 @@ def judge_reply(
     if reply.reason is Reason.RATE_LIMITED:
         return reply
     if reply.reason is Reason.GREYLISTED:
-        return replace(reply, warning=CheckWarning(Caution.GREYLISTED, _reply_text(reply)))
+        is_ambiguous = reply.text == _RSPAMD_SOFT_REJECT
+        text = (
+            f"deferred a test message: {_deferral(reply)}" if is_ambiguous else _reply_text(reply)
+        )
+        return replace(reply, warning=CheckWarning(Caution.GREYLISTED, text))
     is_in_transaction = reply.phase in TRANSACTION_PHASES
     if not _counts(reply, settings, check):
         # The default check is silent about a node's policy, and about what the fast check sees.
@@ -84,6 +89,11 @@ def _reply_text(reply: ProbeResult) -> str:
     return " ".join(str(word) for word in words if word)
 
 
+def _deferral(reply: ProbeResult) -> str:
+    causes = f"; {_SOFT_REJECT_CAUSES}" if reply.text == _RSPAMD_SOFT_REJECT else ""
+    return f"{reply.code} {reply.text}{causes}"
+
+
 # --- test messages --------------------------------------------------------------------------------
 
 
@@ -110,12 +120,16 @@ def sending_order(settings: TransactionSettings) -> list[str]:
 
 
 def goes_on(
-    replies: Replies, settings: TransactionSettings, memory: Memory, *, is_retry: bool = False
+    replies: Replies, settings: TransactionSettings, memory: Memory, last: ProbeResult | None = None
 ) -> bool:
-    """Return whether to send the next sample; after a slow failure, that delays the failover."""
+    """Return whether to send the next sample; after a slow failure, that delays the failover.
+
+    `last` is the result of the previous check.
+    """
     *_, (name, reply) = replies.items()
     if name == CONTROL:
-        if is_retry and reply.ok and not is_accepted(reply):
+        has_failed_by_control = last is not None and last.is_rejection and last.phase == "message"
+        if has_failed_by_control and reply.ok and not is_accepted(reply):
             # It still rejects harmless mail, so its rejections of the samples would prove nothing.
             return False
         is_hung = reply.reason is Reason.BUSY and memory.control and is_slow(reply, settings)
@@ -247,7 +261,8 @@ def _control_warning(control: ProbeResult, memory: Memory) -> CheckWarning:
     reply = f"{control.code} {control.text}"
     may_greylist = control.text == _RSPAMD_SOFT_REJECT and not memory.control
     if control.reason is Reason.GREYLISTED or may_greylist:
-        return CheckWarning(Caution.GREYLISTED, f"deferred the harmless control message: {reply}")
+        text = f"deferred the harmless control message: {_deferral(control)}"
+        return CheckWarning(Caution.GREYLISTED, text)
     causes = ((_ABOUT_SENDER, _SENDER_ADVICE), (_ABOUT_NAME, _NAME_ADVICE))
     likely = [advice for pattern, advice in causes if pattern.search(reply)]
     advice = ", and ".join(likely or (_SENDER_ADVICE, _NAME_ADVICE))

@@ -322,6 +322,29 @@ class Memory(NamedTuple):
         return self._replace(postmaster_paused_until=float("-inf"))
 
 
+class Envelope(NamedTuple):
+    """The addresses of MAIL FROM and RCPT TO; an empty sender is the null sender."""
+
+    sender: str
+    recipient: str
+
+
+class Spellings(NamedTuple):
+    """How a target treats fresh spellings of one check's `envelope`; see `health/spellings.py`.
+
+    - `is_accepted`: it has accepted one about as quickly as the usual one, in `usual_seconds`.
+    - `usual_bits` selects the usual spelling; 0 is the configured one.
+    - It gets no trial before `paused_until` (monotonic seconds). `pauses` counts the recent pauses.
+    """
+
+    envelope: Envelope
+    is_accepted: bool = False
+    usual_seconds: float = 0.0
+    usual_bits: int = 0
+    pauses: int = 0
+    paused_until: float = float("-inf")
+
+
 @dataclass(frozen=True, slots=True)
 class TlsSession:
     """A target's TLS session: the protocol's version and the cipher, by OpenSSL's names.
@@ -354,6 +377,7 @@ class ProbeResult:
       (None if that was not determined).
     - `tested` lists the SMTP steps, test messages or other checks that the result proves.
     - `memory` replaces the target's memory, if the transaction has added to it.
+    - `spellings` replaces those of the check's state.
     - `by_memory`: the failure or the warning rests on what the node used to accept or reject.
     - `missed` are the samples that the node accepted, and should have refused.
     - `suspected` is the failure that this result becomes if the other nodes speak against it.
@@ -373,6 +397,7 @@ class ProbeResult:
     warning: CheckWarning | None = None
     tested: tuple[str, ...] = ()
     memory: Memory | None = None
+    spellings: Spellings | None = None
     by_memory: bool = False
     missed: tuple[str, ...] = ()
     suspected: "ProbeResult | None" = None

@@ -14,12 +14,13 @@ from rrdns.health.fleet import Fleet
 from rrdns.health.state import TargetState, next_seconds, step, suspected
 from rrdns.health.watched import node_of
 from rrdns.health.witnesses import Undecided, compare
-from rrdns.model.targets import CheckKind, ProbeResult, Reason, Target
+from rrdns.model.targets import Check, CheckKind, ProbeResult, Reason, Target
 from rrdns.prober.agent_check import check_agent
 from rrdns.prober.certificate_check import probe_hosts
 from rrdns.prober.command_check import CommandRunner, check_command
 from rrdns.prober.helo_name import full_host_name
 from rrdns.prober.probe import Transcript, TranscriptLine
+from rrdns.prober.spelling_check import check_recipient
 from rrdns.prober.transaction_check import check_transaction
 
 _TARGETS_AT_ONCE: Final = 100
@@ -115,6 +116,11 @@ class _Round:
 
     async def smtp_checks(self, target: Target) -> None:
         def fast_check(lines: Transcript) -> Awaitable[ProbeResult]:
+            if target.settings.check is Check.RCPT:
+                prober, state = partial(probe_hosts, transcript=lines), self._before[target]
+                return check_recipient(
+                    prober, state, None, target, helo=self._helo, transcript=lines
+                )
             return probe_hosts(target, helo=self._helo, transcript=lines)
 
         if CheckKind.FAST in target.settings.intervals:

@@ -8,6 +8,7 @@ import asyncio
 import os
 from collections.abc import Mapping
 from dataclasses import replace
+from functools import partial
 from typing import Final
 
 from rrdns.health import postmaster, transaction
@@ -20,15 +21,17 @@ from rrdns.model.targets import (
     Check,
     CheckKind,
     CheckWarning,
+    Envelope,
     ProbeResult,
     Reason,
     Target,
     TransactionSettings,
 )
 from rrdns.prober.probe import Transcript, TranscriptLine, probe
+from rrdns.prober.spelling_check import Speller, has_turn
 from rrdns.smtp.dialogue import Dialogue
 from rrdns.smtp.samples import NONCE_BYTES, build_message
-from rrdns.smtp.transaction import POSTMASTER, TransactionDialogue
+from rrdns.smtp.transaction import POSTMASTER, TransactionDialogue, TwoTransactionsDialogue
 
 _COMPARED_NODES: Final = 3
 _PATIENCE: Final = 5
@@ -55,7 +58,8 @@ async def check_transaction(
     is_patient = bool(last and last.warning and last.warning.caution is Caution.SLOW)
     patience = _PATIENCE if is_patient else 1
     started_at = asyncio.get_running_loop().time()
-    result = await _transact(target, state, helo, transcript, patience, addresses)
+    may_try = has_turn(target, CheckKind.TRANSACTION, fleet)
+    result = await _transact(target, state, helo, transcript, patience, addresses, may_try=may_try)
     if not result.is_repeated:
         suspected = result.suspected and replace(result.suspected, started_at=started_at)
         result = replace(result, started_at=started_at, suspected=suspected)
@@ -92,54 +96,72 @@ async def _transact(
     transcript: Transcript | None = None,
     patience: int = 1,
     addresses: int = 1,
+    *,
+    may_try: bool = False,
 ) -> ProbeResult:
     """Run a target's transactions, with `patience` times the timeout; return the judged result.
 
     Each test message has its own connection, because a server may hang up after it refused one.
+    `may_try` allows the trial of a fresh spelling.
     """
     settings, check, memory = _settings(target), target.settings.check, state.memory
+    own = state.checks[CheckKind.TRANSACTION]
+
+    async def send(
+        name: str | None, envelope: Envelope, fresh: Envelope | None = None
+    ) -> ProbeResult:
+        return await _send(target, envelope, name, helo, transcript, patience, fresh)
+
+    ask = partial(send, None)
     if settings.is_implicit:
-        own, now = state.checks[CheckKind.TRANSACTION], asyncio.get_running_loop().time()
+        now = asyncio.get_running_loop().time()
         is_due = postmaster.asks_for_postmaster(memory, own, now, addresses)
-        recipient = POSTMASTER if is_due else ""
-        reply = await _send(target, recipient, None, helo, transcript, patience)
-        if recipient and (reply.ok or reply.phase == "rcpt"):
+        reply = await ask(Envelope("", POSTMASTER if is_due else ""))
+        if is_due and (reply.ok or reply.phase == "rcpt"):
             return postmaster.judge_postmaster(reply, settings, memory, now, addresses)
         return postmaster.judge_sender(reply, settings, memory)
-    recipient = settings.recipient or ""
-    if not settings.samples:
-        reply = await _send(target, recipient, None, helo, transcript, patience)
-        return transaction.judge_reply(reply, settings, check)
-    replies: dict[str, ProbeResult] = {}
-    is_retry = state.checks[CheckKind.TRANSACTION].failures > 0
-    for name in transaction.sending_order(settings):
-        if transcript is not None:
-            remark = "control message" if name == CONTROL else f"sample {name}"
-            transcript.append(TranscriptLine(0.0, "*", remark))
-        replies[name] = await _send(target, recipient, name, helo, transcript, patience)
-        if not transaction.goes_on(replies, settings, memory, is_retry=is_retry):
-            break
-    return transaction.judge_messages(replies, settings, check, memory, is_new=state.is_new)
+    speller = Speller(_envelope(target), state, CheckKind.TRANSACTION)
+    if settings.samples:
+        replies: dict[str, ProbeResult] = {}
+        for name in transaction.sending_order(settings):
+            if transcript is not None:
+                remark = "control message" if name == CONTROL else f"sample {name}"
+                transcript.append(TranscriptLine(0.0, "*", remark))
+            replies[name] = await speller.submit(partial(send, name))
+            if not transaction.goes_on(replies, settings, memory, own.last):
+                break
+        result = transaction.judge_messages(replies, settings, check, memory, is_new=state.is_new)
+    else:
+        result = transaction.judge_reply(await speller.ask(ask), settings, check)
+    # A trial must neither delay a failure, nor add to a rate limit.
+    is_due = may_try and result.ok and not own.slowdown
+    if is_due and (refusal := await speller.trial(ask, settings.timeout_seconds, transcript)):
+        result = replace(transaction.judge_reply(refusal, settings, check), memory=result.memory)
+    suspected = result.suspected and replace(result.suspected, spellings=speller.known)
+    return replace(result, spellings=speller.known, suspected=suspected)
 
 
 async def _send(
     target: Target,
-    recipient: str,
+    envelope: Envelope,
     message_name: str | None,
     helo: str | None,
     transcript: Transcript | None = None,
     patience: int = 1,
+    fresh: Envelope | None = None,
 ) -> ProbeResult:
-    sender, message = _settings(target).sender or "", b""
+    message = b""
     if message_name is not None:
         # The import is slow, and most configurations have no samples.
         from email.utils import formatdate
 
         nonce = os.urandom(NONCE_BYTES)
-        message = build_message(message_name, sender, recipient, formatdate(), nonce)
+        message = build_message(message_name, *_envelope(target), formatdate(), nonce)
 
     def new_dialogue(own_name: str) -> Dialogue:
-        return TransactionDialogue(own_name, sender, recipient, message)
+        if fresh is None:
+            return TransactionDialogue(own_name, *envelope, message)
+        return TwoTransactionsDialogue(own_name, fresh, envelope, message)
 
     timeout_seconds = _settings(target).timeout_seconds * patience
     settings = replace(
@@ -152,6 +174,11 @@ async def _send(
     )
     target = replace(target, settings=settings)
     return await probe(target, helo=helo, transcript=transcript, new_dialogue=new_dialogue)
+
+
+def _envelope(target: Target) -> Envelope:
+    settings = _settings(target)
+    return Envelope(settings.sender or "", settings.recipient or "")
 
 
 def _settings(target: Target) -> TransactionSettings:

@@ -25,6 +25,7 @@ class Step(Enum):
     DATA = auto()
     MESSAGE = auto()
     RSET_FOR_TLS = auto()
+    RSET_FOR_MAIL = auto()
     RSET = auto()
     QUIT = auto()
     END = auto()
@@ -42,6 +43,7 @@ PHASES: Final = {
     Step.DATA: "data",
     Step.MESSAGE: "message",
     Step.RSET_FOR_TLS: "starttls",
+    Step.RSET_FOR_MAIL: "rset",
     # The result is known before these steps; they only end the session politely.
     Step.RSET: "quit",
     Step.QUIT: "quit",
@@ -56,6 +58,7 @@ COMMANDS: Final = {
     Step.RCPT: "RCPT TO:<{recipient}>",
     Step.DATA: "DATA",
     Step.RSET_FOR_TLS: "RSET",
+    Step.RSET_FOR_MAIL: "RSET",
     Step.RSET: "RSET",
     Step.QUIT: "QUIT",
 }
@@ -115,6 +118,13 @@ TO_RCPT: Final[Table] = {
     (Step.RSET_FOR_TLS, 4): Reason.BUSY,
 }
 TO_MAIL: Final[Table] = {**TO_RCPT, (Step.MAIL, 250): Reason.OK}
+# A transaction without a message, after which the session goes on with another.
+TO_RSET: Final[Table] = {
+    **TO_RCPT,
+    (Step.RCPT, 250): Step.RSET_FOR_MAIL,
+    (Step.RCPT, 251): Step.RSET_FOR_MAIL,
+    (Step.RSET_FOR_MAIL, 250): Step.MAIL,
+}
 TO_MESSAGE: Final[Table] = {
     **TO_RCPT,
     (Step.RCPT, 250): Step.DATA,

@@ -4,12 +4,13 @@ It reports what the node replied. `rrdns.health.transaction` decides what that m
 """
 
 import re
+from dataclasses import replace
 from typing import Final
 
-from rrdns.model.targets import Check, Reason
+from rrdns.model.targets import Check, Envelope, ProbeResult, Reason
 from rrdns.smtp.dialogue import Dialogue, Event, Send
 from rrdns.smtp.refusals import is_greylisting
-from rrdns.smtp.steps import TO_MAIL, TO_MESSAGE, TO_RCPT, Step
+from rrdns.smtp.steps import TO_MAIL, TO_MESSAGE, TO_RCPT, TO_RSET, Step
 
 # The one recipient that every server must accept without a domain (RFC 5321, section 4.1.1.3).
 POSTMASTER: Final = "postmaster"
@@ -18,6 +19,7 @@ _TLS_REQUIRED_CODE: Final = 530
 _TLS_REQUIRED_TEXT: Final = re.compile(r"TLS\b|encrypt", re.IGNORECASE)
 _BAD_ADDRESS: Final = "5.1."
 _TRANSACTION_STEPS: Final = frozenset({Step.MAIL, Step.RCPT, Step.DATA, Step.MESSAGE})
+_FRESH_PHASES: Final = {"mail": "fresh mail", "rcpt": "fresh rcpt"}
 
 
 class TransactionDialogue(Dialogue):
@@ -61,3 +63,45 @@ class TransactionDialogue(Dialogue):
         # Exim's `require encrypted` gives no reason, so try TLS before the refusal fails the check.
         has_recipient = self._recipient not in ("", POSTMASTER)
         return code >= 500 and has_recipient and not text.startswith(_BAD_ADDRESS)
+
+
+class TwoTransactionsDialogue(TransactionDialogue):
+    """A session that tries a `fresh` envelope, sends RSET, and then sends a message.
+
+    It ends early if the first envelope is refused. `split_replies` reads its result.
+    """
+
+    def __init__(self, helo: str, fresh: Envelope, envelope: Envelope, message: bytes) -> None:
+        super().__init__(helo, *fresh, message)
+        self._table = TO_RSET
+        self._envelope = envelope
+
+    @property
+    def phase(self) -> str:
+        """The current phase; those of the first transaction have their own names."""
+        phase = super().phase
+        return _FRESH_PHASES.get(phase, phase) if self._table is TO_RSET else phase
+
+    def _after(self, code: int, text: str) -> Step | Reason | None:
+        after = super()._after(code, text)
+        if self._step is Step.RSET_FOR_MAIL:
+            self._table = TO_MESSAGE
+            self._sender, self._recipient = self._envelope
+        return after
+
+
+def split_replies(result: ProbeResult) -> tuple[ProbeResult, ProbeResult | None]:
+    """Return the result of each transaction of a `TwoTransactionsDialogue` that was reached.
+
+    The second has the longer time of each phase, because a node may be slow only once in a session.
+    """
+    seconds = dict(result.seconds)
+    has_passed = seconds.pop("rset", None) is not None
+    fresh = {phase: seconds.pop(name) for phase, name in _FRESH_PHASES.items() if name in seconds}
+    seconds |= {phase: max(spent, seconds.get(phase, 0.0)) for phase, spent in fresh.items()}
+    result = replace(result, seconds=seconds)
+    if not has_passed:
+        return replace(result, phase=result.phase and result.phase.removeprefix("fresh ")), None
+    if result.phase == "rset":
+        result = replace(result, reason=Reason.PROTOCOL, phase="mail")
+    return ProbeResult(Reason.OK, seconds=fresh), result
