@@ -25,8 +25,10 @@ from support.smtp.gateway import (
     message,
 )
 from support.waiting import wait_until
+from support.worlds.configurations import load_text
 
 from bench.filters.programs import MANUAL, VIRUS_PATTERN
+from rrdns.model.index import targets_of
 from tools.fences import fences
 
 pytestmark = pytest.mark.slow
@@ -75,6 +77,7 @@ class Snippets:
 
     zone: str
     health: str
+    own_samples: str
     files: dict[str, str]
     postfix_commands: str
     exim_limits: str
@@ -110,6 +113,7 @@ def snippets() -> Snippets:
     found = Snippets(
         zone=take("ns1 "),
         health=take("# /etc/rrdns/rrdns.yaml\n"),
+        own_samples=take("nodes:\n"),
         files={path: take(f"# {path}\n") for path in paths},
         postfix_commands=take("printf "),
         exim_limits=take("ratelimit "),
@@ -204,6 +208,15 @@ def probe(nodes: Gateway, directory: Path):
         return done.returncode, result
 
     return run
+
+
+def test_a_node_with_its_own_samples_keeps_the_other_settings(tmp_path: Path) -> None:
+    page = snippets()
+    text = configuration(listen=["127.0.0.1:5300"], nodes=NODES, directory=tmp_path)
+    settings = yaml.safe_load(text) | yaml.safe_load(page.health + page.own_samples)
+    (target,) = targets_of(load_text(tmp_path, yaml.safe_dump(settings)))
+    own = target.settings.transaction
+    assert (own.sender, own.samples) == (SENDER, ("gtube",))
 
 
 def test_customers_mail_is_treated_as_before(nodes: Gateway) -> None:

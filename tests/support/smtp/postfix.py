@@ -60,6 +60,7 @@ smtpd pass - - n - - smtpd
 127.0.0.1:{proxied} inet n - n - - smtpd -o smtpd_upstream_proxy_protocol=haproxy
 tlsproxy unix - - n - 0 tlsproxy
 tlsmgr unix - - n 1000? 1 tlsmgr
+proxymap unix - - n - - proxymap
 cleanup unix n - n - 0 cleanup
 rewrite unix - - n - - trivial-rewrite
 anvil unix - - n - 1 anvil
@@ -95,8 +96,11 @@ class Postfix:
 
 
 @contextmanager
-def postfix(certificate: trustme.LeafCert) -> Iterator[Postfix]:
-    """Run Postfix while the block runs; it needs root, and a Debian's users for mail."""
+def postfix(certificate: trustme.LeafCert, settings: str = "") -> Iterator[Postfix]:
+    """Run Postfix while the block runs; it needs root, and a Debian's users for mail.
+
+    `settings` are further lines for main.cf.
+    """
     command = require_program("postfix")
     if os.geteuid() != 0:
         missing("Postfix is started by root")
@@ -115,7 +119,7 @@ def postfix(certificate: trustme.LeafCert) -> Iterator[Postfix]:
         certificate.private_key_and_cert_chain_pem.write_to_path(str(root / "chain.pem"))
         ports = {name: free_port() for name in ("screened", "plain", "proxied")}
         ports["plain6"] = free_port("::1")
-        (root / "config/main.cf").write_text(MAIN.format(root=root, daemons=daemons))
+        (root / "config/main.cf").write_text(MAIN.format(root=root, daemons=daemons) + settings)
         (root / "config/master.cf").write_text(MASTER.format(**ports))
         check = [command, "-c", str(root / "config"), "check"]
         subprocess.run(check, capture_output=True, check=True, timeout=60)

@@ -202,8 +202,26 @@ def test_the_warning_names_the_likely_cause(text, names_sender, names_host):
     assert ("SPF record" in warning, "HELO name" in warning) == (names_sender, names_host)
 
 
-def test_a_retry_ends_at_a_rejected_control():
-    replies = {CONTROL: ProbeResult(Reason.OK, None, 554, "Rejected")}
-    assert goes_on(replies, FULL, NEW)
-    assert not goes_on(replies, FULL, NEW, is_retry=True)
-    assert judge_messages(replies, FULL, Check.EHLO, NEW).suspected.reason is Reason.REFUSES_MAIL
+@pytest.mark.parametrize(
+    ("last", "sends_samples"),
+    [
+        (messages("255 555").suspected, False),
+        (messages("555 54"), True),
+        (messages("555 5t"), True),
+        (messages("555 552"), True),
+        (messages("555 r"), True),
+    ],
+)
+def test_a_retry_skips_the_samples_only_if_the_control_was_the_failure(last, sends_samples):
+    assert last.reason.is_failure
+    assert goes_on({CONTROL: MESSAGE["5"]}, FULL, FILTERED, last) is sends_samples
+
+
+def test_a_retry_that_ends_at_a_rejected_control_still_suspects_the_node():
+    result = judge_messages({CONTROL: MESSAGE["5"]}, FULL, Check.EHLO, NEW)
+    assert result.suspected.reason is Reason.REFUSES_MAIL
+
+
+@pytest.mark.parametrize("rounds", ["t55", "t5t", "25t"])
+def test_rspamds_ambiguous_deferral_is_reported_with_both_causes(rounds):
+    assert "greylists, or if its virus scanner has failed" in messages(rounds).warning.text

@@ -5,11 +5,16 @@ import hashlib
 
 import pytest
 
-from rrdns.model.targets import CONTROL, Check, Reason, Sample
+from rrdns.model.targets import CONTROL, Check, Envelope, ProbeResult, Reason, Sample
 from rrdns.smtp.dialogue import Dialogue, DialogueResult, Handshake, Send
 from rrdns.smtp.refusals import is_greylisting, is_rate_limit
 from rrdns.smtp.samples import NONCE_BYTES, build_message
-from rrdns.smtp.transaction import POSTMASTER, TransactionDialogue
+from rrdns.smtp.transaction import (
+    POSTMASTER,
+    TransactionDialogue,
+    TwoTransactionsDialogue,
+    split_replies,
+)
 
 GREETING = ("220 mx", "250-mx\r\n250 STARTTLS")
 EHLO, MAIL, RCPT = "EHLO ns1", "MAIL FROM:<s@a.test>", "RCPT TO:<r@b.test>"
@@ -180,3 +185,39 @@ def test_the_control_differs_from_the_samples_only_in_the_patterns():
 
 def test_with_the_null_sender_the_author_is_in_a_real_domain():
     assert parsed(CONTROL, sender="")["From"] == "Health Check <MAILER-DAEMON@b.test>"
+
+
+def two_transactions():
+    fresh, usual = Envelope("s@A.test", "r@b.test"), Envelope("s@a.test", "r@b.test")
+    return TwoTransactionsDialogue("ns1", fresh, usual, b"Subject: x\r\n")
+
+
+def test_a_fresh_envelope_is_ended_with_rset_before_the_message():
+    commands, result = talk(two_transactions(), *GREETING, *["250 ok"] * 5, "354 go", "250 ok")
+    assert commands[:7] == [EHLO, "MAIL FROM:<s@A.test>", RCPT, "RSET", MAIL, RCPT, "DATA"]
+    assert result == (Reason.OK, None, 250)
+
+
+def test_a_refused_fresh_envelope_ends_the_session():
+    commands, result = talk(two_transactions(), *GREETING, "250 ok", "451 no", "250 ok")
+    assert (commands[-3:], result) == ([RCPT, "RSET", "QUIT"], (Reason.BUSY, "fresh rcpt", 451))
+
+
+def test_a_fresh_envelope_is_repeated_after_starttls():
+    replies = ("530 5.7.0 TLS first", "220 go", "250 mx", "250 ok", "250 ok", "250 ok")
+    commands, _ = talk(two_transactions(), *GREETING, *replies)
+    assert commands[2:] == ["STARTTLS", EHLO, "MAIL FROM:<s@A.test>", RCPT, "RSET", MAIL]
+
+
+def test_the_result_is_split_into_the_two_transactions():
+    seconds = {"fresh mail": 1.0, "fresh rcpt": 9.0}
+    first, second = split_replies(ProbeResult(Reason.BUSY, "fresh rcpt", seconds=seconds))
+    assert (first, second) == (
+        ProbeResult(Reason.BUSY, "rcpt", seconds={"mail": 1, "rcpt": 9}),
+        None,
+    )
+    seconds |= {"rset": 0.0, "mail": 2.0, "rcpt": 3.0}
+    first, second = split_replies(ProbeResult(Reason.OK, seconds=seconds))
+    assert (first.seconds, second.seconds) == ({"mail": 1, "rcpt": 9}, {"mail": 2, "rcpt": 9})
+    first, second = split_replies(ProbeResult(Reason.TIMEOUT, "rset", seconds=seconds))
+    assert (first.ok, second.reason, second.phase) == (True, Reason.PROTOCOL, "mail")

@@ -1,0 +1,98 @@
+"""Which letters a fresh spelling changes, and what a node's reply to it means."""
+
+import pytest
+
+from rrdns.health import spellings
+from rrdns.model.targets import Envelope, ProbeResult, Reason, Spellings
+
+ENVELOPE = Envelope("Check@monitor.example.com", "probe@check.example.com")
+UNTRIED = Spellings(ENVELOPE)
+ACCEPTED = UNTRIED._replace(is_accepted=True)
+ALL_BITS = 2**64 - 1
+
+
+def refusal(text, code=550, reason=Reason.REJECTED, phase="rcpt"):
+    return ProbeResult(reason, phase, code, text)
+
+
+@pytest.mark.parametrize(
+    ("envelope", "bits", "expected"),
+    [
+        (ENVELOPE, 0, ENVELOPE),
+        (ENVELOPE, 0b101, ("Check@MoNitor.example.com", ENVELOPE.recipient)),
+        (("", "probe@a-1.Test"), ALL_BITS, ("", "probe@A-1.tEST")),
+        (("a@b.test", "c@d.test"), 0b100001, ("a@B.test", "c@D.test")),
+        (('"a@b"@c.test', ""), 1, ('"a@b"@C.test', "")),
+        (("", "postmaster"), ALL_BITS, ("", "postmaster")),
+    ],
+)
+def test_only_the_case_of_domains_changes(envelope, bits, expected):
+    assert spellings.respelled(Envelope(*envelope), bits) == expected
+
+
+@pytest.mark.parametrize(
+    ("reply", "when_untried", "when_accepted"),
+    [
+        (refusal("4.3.0 <a@sender.test>: Temporary lookup failure", 451), True, True),
+        (refusal("5.7.1 <probe@check.example.com>: Relay access denied"), True, True),
+        (refusal("5.7.1 <probe@verify.test>: Access denied"), False, True),
+        (refusal("Sender not allowed"), False, False),
+        (refusal("Could not complete recipient verify callout", 451), False, False),
+        (refusal("4.2.0 Later", 450, Reason.GREYLISTED), False, False),
+    ],
+)
+def test_which_refusals_of_a_fresh_sender_count(reply, when_untried, when_accepted):
+    fresh = spellings.respelled(ENVELOPE, 1)
+    assert spellings.counts(reply, fresh, UNTRIED) is when_untried
+    assert spellings.counts(reply, fresh, ACCEPTED) is when_accepted
+
+
+def test_a_relay_denial_may_be_about_the_spelling_of_the_recipient():
+    fresh = ENVELOPE._replace(recipient="probe@CHECK.example.com")
+    assert not spellings.counts(refusal("Relay access denied"), fresh, UNTRIED)
+
+
+@pytest.mark.parametrize(
+    ("reply", "expected"),
+    [
+        (refusal("Access denied"), True),
+        (refusal("Temporary lookup failure", 451, Reason.BUSY, "mail"), True),
+        (refusal("Too many messages in this session", 421, Reason.BUSY, "mail"), False),
+        (refusal("Spam", phase="data"), False),
+        (refusal(None, None, Reason.TIMEOUT), False),
+    ],
+)
+def test_which_refusals_may_come_from_the_cache(reply, expected):
+    assert spellings.may_be_cached(reply) is expected
+
+
+@pytest.mark.parametrize(
+    ("usual", "expected"),
+    [
+        (ProbeResult(Reason.OK, text="2.1.5 Ok", seconds={"rcpt": 7.0, "message": 9.0}), True),
+        (ProbeResult(Reason.OK, text="2.1.5 Ok", seconds={"mail": 4.0, "rcpt": 4.0}), False),
+        (ProbeResult(Reason.OK, text="Accepted"), False),
+        (ProbeResult(Reason.OK, text="OK id=1rXyzA-000abc-0B"), False),
+        (refusal("No"), False),
+    ],
+)
+def test_a_trial_is_not_for_exim_or_a_node_in_trouble(usual, expected):
+    assert spellings.is_trial_due(UNTRIED, usual, 15.0, 0.0) is expected
+
+
+def test_a_slow_acceptance_is_measured_against_the_usual_spelling():
+    slow = ProbeResult(Reason.OK, seconds={"rcpt": 3.0})
+    assert not spellings.after_acceptance(ACCEPTED, slow).is_accepted
+    assert spellings.after_acceptance(UNTRIED._replace(usual_seconds=2.5), slow).is_accepted
+
+
+def test_pauses_grow_to_a_day_and_start_over_after_a_day_without_one():
+    known, now, pauses, passed = ACCEPTED, 0.0, [], ProbeResult(Reason.OK)
+    for quiet_seconds in (0, 0, 0, 0, 86400):
+        now += quiet_seconds
+        known = spellings.paused(known, now)
+        assert not spellings.is_trial_due(known, passed, 15.0, now)
+        pauses.append(known.paused_until - now)
+        now = known.paused_until
+    assert pauses == [660, 3600, 86400, 86400, 660]
+    assert not known.is_accepted
