@@ -74,6 +74,7 @@ class Fleet:
 
     def __init__(self) -> None:
         self._entries: dict[TargetKey, _Entry] = {}
+        self._addresses: defaultdict[tuple[str, Family], set[TargetKey]] = defaultdict(set)
         self._changed: dict[TargetKey, None] = {}
         self._groups: dict[TargetKey, frozenset[Group]] = {}
         self._members: defaultdict[Group, dict[str, set[TargetKey]]] = defaultdict(dict)
@@ -83,7 +84,13 @@ class Fleet:
     def note(self, node: str, target: Target, state: TargetState) -> None:
         """Record a target's current state. A target keeps its node for the life of the index."""
         self._entries[target.key] = _Entry(node, target, state)
+        self._addresses[node, target.family].add(target.key)
         self._changed[target.key] = None
+
+    def siblings(self, target: Target) -> dict[TargetKey, TargetState]:
+        """Return the states of the addresses that a target's node has in its family."""
+        keys = self._addresses[self._entries[target.key].node, target.family]
+        return {key: self._entries[key].state for key in keys}
 
     def count(self, group: Group, target: Target) -> int:
         """Return how many other nodes are in a group."""

@@ -39,6 +39,7 @@ from rrdns.health.witnesses import Undecided, compare
 from rrdns.model.assessment import Assessments
 from rrdns.model.targets import (
     Caution,
+    Check,
     CheckKind,
     CheckWarning,
     ProbeResult,
@@ -54,6 +55,7 @@ from rrdns.prober.command_check import MAX_COMMANDS, CommandRunner, check_comman
 from rrdns.prober.helo_name import HeloName
 from rrdns.prober.pacer import Pacer, Run
 from rrdns.prober.probe import Prober
+from rrdns.prober.spelling_check import check_recipient
 from rrdns.prober.state_log import log_changes, log_tlsa, log_warnings
 from rrdns.prober.transaction_check import check_transaction
 
@@ -275,7 +277,10 @@ class Scheduler:
                 self._take(run, CheckKind.FAST, counted)
 
         helo = watched.target.settings.helo or self._helo.text
-        result = await self._prober(watched.target, helo=helo, on_verdict=on_verdict)
+        prober = self._prober
+        if watched.target.settings.check is Check.RCPT:
+            prober = partial(check_recipient, prober, watched.state, self._fleet)
+        result = await prober(watched.target, helo=helo, on_verdict=on_verdict)
         fast = watched.state.fast
         if counted is not None and fast.last is counted:
             # The result was counted before QUIT. Update its timings to include QUIT, without

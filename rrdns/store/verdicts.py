@@ -12,10 +12,12 @@ from rrdns.model.assessment import Assessment
 from rrdns.model.targets import (
     Check,
     CheckKind,
+    Envelope,
     Memory,
     ProbeResult,
     Reason,
     Sample,
+    Spellings,
     TargetKey,
     Verdict,
 )
@@ -60,12 +62,19 @@ class VerdictFile:
             for key, state in states.items()
             if state.memory.postmaster_refused_at
         ]
+        spellings = [
+            {**_key_entry(key), "kind": str(kind), **_spellings_entry(known, unix_now, offset)}
+            for key, state in states.items()
+            for kind, check in state.checks.items()
+            if (known := check.spellings) and (known.is_accepted or known.pauses)
+        ]
         document = {
             "targets": targets,
             "refused_samples": memories,
             "must_pass": owed,
             "new": [_key_entry(key) for key, state in states.items() if state.is_new],
             "postmaster_refusals": refusals,
+            "spellings": spellings,
         }
         write_json(self.path, document)
 
@@ -79,6 +88,7 @@ class VerdictFile:
             "must_pass": _with_owed_checks,
             "new": lambda state, _: _pending(replace(state, is_new=True)),
             "postmaster_refusals": partial(_with_refusals, monotonic_now, unix_now),
+            "spellings": partial(_with_spellings, monotonic_now, unix_now),
         }
 
         def make(document: Entry) -> dict[TargetKey, TargetState]:
@@ -110,6 +120,36 @@ def _refusals_entry(memory: Memory, offset: float) -> Entry:
         "at": [at + offset for at in memory.postmaster_refused_at],
         "reply": memory.postmaster_refusal and _result_entry(memory.postmaster_refusal),
     }
+
+
+def _spellings_entry(known: Spellings, unix_now: float, offset: float) -> Entry:
+    return {
+        **known.envelope._asdict(),
+        "accepted": known.is_accepted,
+        "usual_seconds": known.usual_seconds,
+        "usual_bits": known.usual_bits,
+        "pauses": known.pauses,
+        "paused_until": known.paused_until + offset if known.pauses else None,
+        "saved": unix_now,
+    }
+
+
+def _with_spellings(
+    monotonic_now: float, unix_now: float, state: TargetState, entry: Entry
+) -> TargetState:
+    # If the clock was set back, the pause must not grow by as much.
+    offset = max(unix_now, float(entry["saved"])) - monotonic_now
+    known = Spellings(
+        Envelope(str(entry["sender"]), str(entry["recipient"])),
+        is_accepted=bool(entry["accepted"]),
+        usual_seconds=float(entry["usual_seconds"]),
+        usual_bits=int(entry["usual_bits"]),
+        pauses=int(entry["pauses"]),
+        paused_until=float(entry["paused_until"] or "-inf") - offset,
+    )
+    kind = CheckKind(entry["kind"])
+    check = replace(state.checks.get(kind, CheckState()), spellings=known)
+    return replace(state, checks={**state.checks, kind: check})
 
 
 def _with_memory(state: TargetState, entry: Entry) -> TargetState:

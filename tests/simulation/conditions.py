@@ -13,6 +13,7 @@ WORKING = {
     "ehlo": "250 filter.example.com",
     "mail": "250 2.1.0 Ok",
     "rcpt": "250 2.1.5 Ok",
+    "rset": "250 2.0.0 Ok",
     "data": "354 Go on",
     "control": "250 2.0.0 Ok",
     "gtube": "554 5.7.1 Gtube pattern",

@@ -66,11 +66,12 @@ class Network:
         warning = CheckWarning(Caution.AGENT_UNREACHABLE, "Connection refused")
         return ProbeResult(Reason.INCONCLUSIVE, warning=warning)
 
-    async def _send_once(self, target, recipient, name, helo, transcript=None, patience=1):
+    async def _send_once(self, target, envelope, name, helo, transcript, patience, fresh):
         """Send each message to each kind of node only once, and remember the reply."""
-        key = self.conditions(target), recipient, name, patience
+        # The simulated nodes ignore letter case.
+        key = self.conditions(target), envelope.recipient.lower(), name, patience, fresh is None
         if key not in self._sent:
-            self._sent[key] = await self._send(target, recipient, name, helo, transcript, patience)
+            self._sent[key] = await self._send(target, envelope, name, helo, None, patience, fresh)
         return self._sent[key]
 
 
