@@ -104,7 +104,9 @@ def is_trial_due(known: Spellings, usual: ProbeResult, timeout_seconds: float, n
     """Return whether to try a fresh spelling on a node that gave this reply to the usual one."""
     if now < known.paused_until or _EXIM_ACCEPTS.match(usual.text or ""):
         return False
-    return is_envelope_accepted(usual) and envelope_seconds(usual) <= timeout_seconds / 2
+    # A node that is slower than last time may just have verified the usual spelling too.
+    limit_seconds = min(timeout_seconds / 2, known.usual_seconds + _VERIFICATION_SECONDS)
+    return is_envelope_accepted(usual) and envelope_seconds(usual) <= limit_seconds
 
 
 def after_acceptance(known: Spellings, reply: ProbeResult) -> Spellings:

@@ -332,7 +332,8 @@ class Envelope(NamedTuple):
 class Spellings(NamedTuple):
     """How a target treats fresh spellings of one check's `envelope`; see `health/spellings.py`.
 
-    - `is_accepted`: it has accepted one about as quickly as the usual one, in `usual_seconds`.
+    - `is_accepted`: it has accepted one about as quickly as the usual one, which took
+      `usual_seconds`.
     - `usual_bits` selects the usual spelling; 0 is the configured one.
     - It gets no trial before `paused_until` (monotonic seconds). `pauses` counts the recent pauses.
     """

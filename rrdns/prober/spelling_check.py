@@ -81,13 +81,14 @@ class Speller:
         usual = self._usual_reply
         if usual is None or not self._can_vary:
             return None
-        if not spellings.is_trial_due(self.known, usual, timeout_seconds, _now()):
+        is_due = spellings.is_trial_due(self.known, usual, timeout_seconds, _now())
+        self.known = self.known._replace(usual_seconds=spellings.envelope_seconds(usual))
+        if not is_due:
             return None
         if transcript is not None:
             remark = "another letter case, to get past Postfix's cache; a node may refuse it"
             transcript.append(TranscriptLine(0.0, "*", remark))
         reply = self._as_configured(await ask(self._fresh))
-        self.known = self.known._replace(usual_seconds=spellings.envelope_seconds(usual))
         if reply.ok:
             self.known = spellings.after_acceptance(self.known, reply)
         elif spellings.counts(reply, self._fresh, self.known):

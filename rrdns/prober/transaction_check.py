@@ -133,7 +133,7 @@ async def _transact(
         result = transaction.judge_messages(replies, settings, check, memory, is_new=state.is_new)
     else:
         result = transaction.judge_reply(await speller.ask(ask), settings, check)
-    # A trial must neither delay a failure, nor add to a rate limit.
+    # A trial must add neither to the refusals of a failed node, nor to a rate limit.
     is_due = may_try and result.ok and not own.slowdown
     if is_due and (refusal := await speller.trial(ask, settings.timeout_seconds, transcript)):
         result = replace(transaction.judge_reply(refusal, settings, check), memory=result.memory)

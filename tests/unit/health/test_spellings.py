@@ -77,7 +77,7 @@ def test_which_refusals_may_come_from_the_cache(reply, expected):
     ],
 )
 def test_a_trial_is_not_for_exim_or_a_node_in_trouble(usual, expected):
-    assert spellings.is_trial_due(UNTRIED, usual, 15.0, 0.0) is expected
+    assert spellings.is_trial_due(UNTRIED._replace(usual_seconds=8.0), usual, 15.0, 0.0) is expected
 
 
 def test_a_slow_acceptance_is_measured_against_the_usual_spelling():

@@ -51,6 +51,7 @@ class Node:
     second: str | None = None
     rset: str = "250 Ok"
     verification_seconds: float = 0.0
+    delay_seconds: float = 0.0
     cache: dict = field(default_factory=dict)
     sessions: int = 0
     envelopes: list = field(default_factory=list)
@@ -78,6 +79,7 @@ class Node:
 
     async def _resolve(self, pair):
         self.envelopes.append(pair)
+        await asyncio.sleep(self.delay_seconds)
         if pair not in self.cache:
             await asyncio.sleep(self.verification_seconds)
         is_configured = pair in (PAIR, ("", RECIPIENT))
@@ -192,7 +194,7 @@ async def test_a_node_that_begins_to_verify_the_address_still_passes(name):
 @each_check
 @pytest.mark.parametrize(("checks_before", "most_spellings"), [(0, 2), (1, 4)])
 async def test_address_verification_is_not_repeated(name, checks_before, most_spellings):
-    node = Node(cache={PAIR: OK, ("", RECIPIENT): OK})
+    node = Node()
     async with checked(node, name) as checker:
         await checker.run(checks_before)
         node.verification_seconds = 0.02
@@ -200,11 +202,11 @@ async def test_address_verification_is_not_repeated(name, checks_before, most_sp
     assert len(set(node.envelopes)) == most_spellings
 
 
-async def test_a_node_that_is_always_slow_keeps_getting_fresh_spellings():
-    node = Node(verification_seconds=0.02)
+async def test_a_node_that_is_always_slow_gets_fresh_spellings():
+    node = Node(delay_seconds=0.02)
     async with checked(node, "no samples") as checker:
-        await checker.run(2)
-    assert len(set(node.envelopes)) == 3
+        await checker.run(4)
+    assert [pair == PAIR for pair in node.envelopes] == [True, True, False, False, False]
 
 
 @pytest.mark.parametrize(
