@@ -31,6 +31,7 @@ _ABOUT_ADDRESS: Final = re.compile(r"sender|verif|callout|\bspf\b|gr[ae]y.?list"
 _QUOTED_ADDRESS: Final = re.compile(r"\S+@\S+")
 # Exim has no such cache, and its callouts may be too quick to notice.
 _EXIM_ACCEPTS: Final = re.compile(r"Accepted$|OK id=")
+_POSTFIX_ACCEPTS: Final = re.compile(r"2\.1\.5 Ok$|2\.0\.0 Ok: queued as")
 # These refuse a second transaction in one session, whatever its envelope.
 _SESSION_CODES: Final = (421, 503)
 
@@ -86,11 +87,18 @@ def may_be_cached(reply: ProbeResult) -> bool:
     return is_refusal and reply.code not in _SESSION_CODES and not _is_about_address(reply)
 
 
-def counts(reply: ProbeResult, fresh: Envelope, known: Spellings) -> bool:
-    """Return whether the refusal of a fresh spelling is about the node, and not the spelling."""
+def counts(reply: ProbeResult, fresh: Envelope, known: Spellings, usual_text: str = "") -> bool:
+    """Return whether the refusal of a fresh spelling is about the node, and not the spelling.
+
+    `usual_text` is the reply to the usual spelling, if this check has sent it.
+    """
     if _LOOKUP_FAILED in (reply.text or ""):
         return True
-    if is_lookup_failure(reply) and fresh.recipient == known.envelope.recipient:
+    # Postfix ignores case when it looks up a domain. Another server with this reply may not.
+    is_same_domain = fresh.recipient == known.envelope.recipient or _POSTFIX_ACCEPTS.match(
+        usual_text
+    )
+    if is_lookup_failure(reply) and is_same_domain:
         return True
     return known.is_accepted and not _is_about_address(reply)
 

@@ -32,7 +32,11 @@ class Submit(Protocol):
 
 
 class Speller:
-    """The envelopes of one run of a check. `known` belongs in that run's result."""
+    """The envelopes of one run of a check.
+
+    - `known` belongs in that run's result.
+    - `has_exceeded_limit`: a rate limit may be due to the additional transactions, which now pause.
+    """
 
     def __init__(self, envelope: Envelope, state: TargetState, kind: CheckKind) -> None:
         check = state.checks[kind]
@@ -45,6 +49,7 @@ class Speller:
         self._can_vary = self._fresh != envelope
         may_be_stale = spellings.is_lookup_failure(check.last or check.failure)
         self._is_fresh_first = self._can_vary and (self.known.is_accepted or may_be_stale)
+        self.has_exceeded_limit = False
         self._has_fresh_passed = False
         self._usual_reply: ProbeResult | None = None
 
@@ -67,7 +72,7 @@ class Speller:
             return await self._send_usual(submit)
         reply = await self._submit_after_fresh(submit)
         if reply.reason is Reason.RATE_LIMITED:
-            # The additional transaction may be what exceeds the limit.
+            self.has_exceeded_limit = True
             self.known = spellings.paused(self.known, _now())
         elif self._has_fresh_passed and spellings.may_be_cached(reply):
             self.known = self.known._replace(usual_bits=self._bits)
@@ -91,7 +96,7 @@ class Speller:
         reply = self._as_configured(await ask(self._fresh))
         if reply.ok:
             self.known = spellings.after_acceptance(self.known, reply)
-        elif spellings.counts(reply, self._fresh, self.known):
+        elif spellings.counts(reply, self._fresh, self.known, usual.text or ""):
             return reply
         if not self.known.is_accepted and reply.phase != "connect":
             self.known = spellings.paused(self.known, _now())

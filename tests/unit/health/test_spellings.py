@@ -47,9 +47,10 @@ def test_which_refusals_of_a_fresh_sender_count(reply, when_untried, when_accept
     assert spellings.counts(reply, fresh, ACCEPTED) is when_accepted
 
 
-def test_a_relay_denial_may_be_about_the_spelling_of_the_recipient():
+def test_a_relay_denial_of_a_fresh_recipient_counts_only_for_postfix():
     fresh = ENVELOPE._replace(recipient="probe@CHECK.example.com")
     assert not spellings.counts(refusal("Relay access denied"), fresh, UNTRIED)
+    assert spellings.counts(refusal("Relay access denied"), fresh, UNTRIED, "2.1.5 Ok")
 
 
 @pytest.mark.parametrize(

@@ -139,9 +139,8 @@ async def test_a_cached_failure_keeps_no_repaired_node_out(name):
     assert len(set(node.messages)) <= 1
 
 
-@pytest.mark.parametrize(
-    ("name", "fault"), [*((name, DEAD) for name in CHECKS), ("samples", LOST), ("no samples", LOST)]
-)
+@each_check
+@pytest.mark.parametrize("fault", [DEAD, LOST])
 async def test_a_fault_from_before_the_first_check_is_found(name, fault):
     node = Node(fault, cache={PAIR: OK, ("", RECIPIENT): OK})
     async with checked(node, name) as checker:
@@ -226,7 +225,7 @@ async def test_the_additional_transaction_ends_at_a_rate_limit():
     node = Node(second="450 4.7.1 Error: too much mail from 127.0.0.1")
     async with checked(node, "samples") as checker:
         await checker.run(2)
-        assert checker.result.reason is Reason.RATE_LIMITED
+        assert (checker.result.reason, checker.state.warnings) == (Reason.INCONCLUSIVE, [])
         node.envelopes.clear()
         assert await checker.run(2) is Verdict.UP
     assert node.envelopes == [PAIR] * 4
