@@ -30,7 +30,6 @@ Replies = Mapping[str, ProbeResult]
 _SHALLOW_CHECKS: Final = frozenset({Check.NONE, Check.TCP, Check.BANNER})
 # rspamd sends this reply text both for greylisting and when a scanner has failed.
 _RSPAMD_SOFT_REJECT: Final = "4.7.1 Try again later"
-_SOFT_REJECT_CAUSES: Final = "rspamd replies so if it greylists, or if its virus scanner has failed"
 TO_MAIL: Final = ("tcp", "banner", "ehlo", "mail")
 TO_RCPT: Final = (*TO_MAIL, "rcpt")
 _CLOSING: Final = 421
@@ -54,9 +53,7 @@ def judge_reply(
         return reply
     if reply.reason is Reason.GREYLISTED:
         is_ambiguous = reply.text == _RSPAMD_SOFT_REJECT
-        text = (
-            f"deferred a test message: {_deferral(reply)}" if is_ambiguous else _reply_text(reply)
-        )
+        text = _deferral("a test message", reply) if is_ambiguous else _reply_text(reply)
         return replace(reply, warning=CheckWarning(Caution.GREYLISTED, text))
     is_in_transaction = reply.phase in TRANSACTION_PHASES
     if not _counts(reply, settings, check):
@@ -89,9 +86,9 @@ def _reply_text(reply: ProbeResult) -> str:
     return " ".join(str(word) for word in words if word)
 
 
-def _deferral(reply: ProbeResult) -> str:
-    causes = f"; {_SOFT_REJECT_CAUSES}" if reply.text == _RSPAMD_SOFT_REJECT else ""
-    return f"{reply.code} {reply.text}{causes}"
+def _deferral(what: str, reply: ProbeResult) -> str:
+    causes = " (greylisting, or a failed scanner)" if reply.text == _RSPAMD_SOFT_REJECT else ""
+    return f"deferred {what}{causes}: {reply.code} {reply.text}"
 
 
 # --- test messages --------------------------------------------------------------------------------
@@ -261,8 +258,7 @@ def _control_warning(control: ProbeResult, memory: Memory) -> CheckWarning:
     reply = f"{control.code} {control.text}"
     may_greylist = control.text == _RSPAMD_SOFT_REJECT and not memory.control
     if control.reason is Reason.GREYLISTED or may_greylist:
-        text = f"deferred the harmless control message: {_deferral(control)}"
-        return CheckWarning(Caution.GREYLISTED, text)
+        return CheckWarning(Caution.GREYLISTED, _deferral("the harmless control message", control))
     causes = ((_ABOUT_SENDER, _SENDER_ADVICE), (_ABOUT_NAME, _NAME_ADVICE))
     likely = [advice for pattern, advice in causes if pattern.search(reply)]
     advice = ", and ".join(likely or (_SENDER_ADVICE, _NAME_ADVICE))

@@ -132,7 +132,11 @@ class Speller:
             return reply
         if spellings.counts(reply, self._fresh, self.known):
             return reply
-        return await self._fall_back(send)
+        known, usual = self.known, await self._fall_back(send)
+        if not spellings.counts(reply, self._fresh, known, usual.text or ""):
+            return usual
+        self.known = known
+        return reply
 
     async def _fall_back(self, send: Ask) -> ProbeResult:
         """Let the configured spelling decide, for the rest of this check and until a new trial."""

@@ -77,7 +77,6 @@ class Snippets:
 
     zone: str
     health: str
-    own_samples: str
     files: dict[str, str]
     postfix_commands: str
     exim_limits: str
@@ -113,7 +112,6 @@ def snippets() -> Snippets:
     found = Snippets(
         zone=take("ns1 "),
         health=take("# /etc/rrdns/rrdns.yaml\n"),
-        own_samples=take("nodes:\n"),
         files={path: take(f"# {path}\n") for path in paths},
         postfix_commands=take("printf "),
         exim_limits=take("ratelimit "),
@@ -193,7 +191,7 @@ def probe(nodes: Gateway, directory: Path):
     def run(node: str, name_server: int = 0) -> tuple[int, dict]:
         """Return the exit status of `rrdns probe`, and the result of the transaction check."""
         text = configuration(listen=["127.0.0.1:5300"], nodes=NODES, directory=directory)
-        settings = yaml.safe_load(text) | yaml.safe_load(snippets().health)
+        settings = yaml.safe_load(text) | {"health": yaml.safe_load(snippets().health)["health"]}
         settings["health"] |= {
             "helo": f"ns{name_server + 1}.example.com",
             "source": {"ipv4": NAME_SERVERS[name_server]},
@@ -213,7 +211,7 @@ def probe(nodes: Gateway, directory: Path):
 def test_a_node_with_its_own_samples_keeps_the_other_settings(tmp_path: Path) -> None:
     page = snippets()
     text = configuration(listen=["127.0.0.1:5300"], nodes=NODES, directory=tmp_path)
-    settings = yaml.safe_load(text) | yaml.safe_load(page.health + page.own_samples)
+    settings = yaml.safe_load(text) | yaml.safe_load(page.health)
     (target,) = targets_of(load_text(tmp_path, yaml.safe_dump(settings)))
     own = target.settings.transaction
     assert (own.sender, own.samples) == (SENDER, ("gtube",))

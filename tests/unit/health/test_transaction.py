@@ -224,4 +224,4 @@ def test_a_retry_that_ends_at_a_rejected_control_still_suspects_the_node():
 
 @pytest.mark.parametrize("rounds", ["t55", "t5t", "25t"])
 def test_rspamds_ambiguous_deferral_is_reported_with_both_causes(rounds):
-    assert "greylists, or if its virus scanner has failed" in messages(rounds).warning.text
+    assert "greylisting, or a failed scanner" in messages(rounds).warning.text
