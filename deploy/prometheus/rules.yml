@@ -199,7 +199,7 @@ groups:
           description: >-
             The transaction check cannot tell whether this node filters mail. Check whether its
             filter is broken, or lets mail from rrdns through unscanned. If the node scans mail only
-            after accepting it, remove its `samples` setting and monitor the filter with the rrdns
+            after accepting it, give it its own `samples: []` and monitor the filter with the rrdns
             agent.
           runbook: docs/troubleshooting.md#a-check-has-a-warning
 

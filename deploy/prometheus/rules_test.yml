@@ -867,7 +867,7 @@ tests:
           - exp_labels: {severity: ticket, job: rrdns, instance: "ns1:9353", node: server2, role: primary, address: 192.0.2.21, port: "25", check: transaction, warning: never_refused}
             exp_annotations:
               summary: "server2 (192.0.2.21) has never refused a test spam or virus"
-              description: "The transaction check cannot tell whether this node filters mail. Check whether its filter is broken, or lets mail from rrdns through unscanned. If the node scans mail only after accepting it, remove its `samples` setting and monitor the filter with the rrdns agent."
+              description: "The transaction check cannot tell whether this node filters mail. Check whether its filter is broken, or lets mail from rrdns through unscanned. If the node scans mail only after accepting it, give it its own `samples: []` and monitor the filter with the rrdns agent."
               runbook: docs/troubleshooting.md#a-check-has-a-warning
       - {eval_time: 14m, alertname: RrdnsCheckWarning, exp_alerts: []}
       - eval_time: 16m

@@ -162,7 +162,7 @@ RULES: Final = (
         _NODE + " has never refused a test spam or virus",
         "The transaction check cannot tell whether this node filters mail. Check whether its"
         " filter is broken, or lets mail from rrdns through unscanned. If the node scans mail only"
-        " after accepting it, remove its `samples` setting and monitor the filter with the rrdns"
+        " after accepting it, give it its own `samples: []` and monitor the filter with the rrdns"
         " agent.",
         "troubleshooting.md#a-check-has-a-warning", shared=True,
     ),
