@@ -191,7 +191,7 @@ def probe(nodes: Gateway, directory: Path):
     def run(node: str, name_server: int = 0) -> tuple[int, dict]:
         """Return the exit status of `rrdns probe`, and the result of the transaction check."""
         text = configuration(listen=["127.0.0.1:5300"], nodes=NODES, directory=directory)
-        settings = yaml.safe_load(text) | {"health": yaml.safe_load(snippets().health)["health"]}
+        settings = yaml.safe_load(text) | yaml.safe_load(snippets().health)
         settings["health"] |= {
             "helo": f"ns{name_server + 1}.example.com",
             "source": {"ipv4": NAME_SERVERS[name_server]},
@@ -209,9 +209,9 @@ def probe(nodes: Gateway, directory: Path):
 
 
 def test_a_node_with_its_own_samples_keeps_the_other_settings(tmp_path: Path) -> None:
-    page = snippets()
+    (node,) = re.findall(r"`(filter3: [^`]*)`", MANUAL.read_text())
     text = configuration(listen=["127.0.0.1:5300"], nodes=NODES, directory=tmp_path)
-    settings = yaml.safe_load(text) | yaml.safe_load(page.health)
+    settings = yaml.safe_load(text) | yaml.safe_load(f"{snippets().health}nodes: {{{node}}}")
     (target,) = targets_of(load_text(tmp_path, yaml.safe_dump(settings)))
     own = target.settings.transaction
     assert (own.sender, own.samples) == (SENDER, ("gtube",))
