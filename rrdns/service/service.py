@@ -12,7 +12,6 @@ import socket
 import sys
 import time
 from collections.abc import Callable, Iterator
-from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 from functools import partial
 
@@ -28,6 +27,7 @@ from rrdns.process.memory import give_back_large_blocks
 from rrdns.process.shutdown import ending_in_time
 from rrdns.process.signals import acting_on_signals
 from rrdns.process.systemd import SystemdNotifier
+from rrdns.process.threads import ThreadPool
 from rrdns.selection.overrides import OverrideRequest, OverrideResult
 from rrdns.service import serials
 from rrdns.service.accepted import AcceptedConfiguration
@@ -51,6 +51,7 @@ from rrdns.service.serials import ZoneSerials
 from rrdns.service.state_directory import StateDirectory
 from rrdns.service.state_watcher import StateWatcher
 from rrdns.service.subdomains import with_subdomains
+from rrdns.service.task_watch import WatchedTasks
 from rrdns.service.web import ControlSocket, Pages
 from rrdns.store.history import HistoryFile
 from rrdns.store.lists import ListFiles
@@ -80,7 +81,7 @@ async def serve(
     """
     sys.setswitchinterval(_SWITCH_SECONDS)
     give_back_large_blocks()
-    with ending_in_time(_STOP_SECONDS) as end_soon, ThreadPoolExecutor() as threads:
+    with ending_in_time(_STOP_SECONDS) as end_soon, ThreadPool() as threads:
         # Use our own executor, so that the shutdown time limit also covers the wait for threads
         # that hang on a disk or a resolver.
         asyncio.get_running_loop().set_default_executor(threads)
@@ -172,6 +173,7 @@ class Service:
 
         # Components start and adopt a configuration in this order, and stop in the reverse order.
         self._order: tuple[Component, ...] = (
+            WatchedTasks(),
             Descriptors(publisher, self._share, self.answers.shed),
             self.answers.binding,
             self.pages,
