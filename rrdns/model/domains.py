@@ -35,7 +35,7 @@ from rrdns.model.domain_loops import (
     some_names,
 )
 from rrdns.model.names import Name
-from rrdns.model.shards import Shards
+from rrdns.model.shards import Shards, differing
 from rrdns.model.zones import Profile
 
 # Prefer the much faster Cython versions if the extension is built.
@@ -61,7 +61,7 @@ class DomainMap(Mapping[Name, Profile]):
     `DomainMapBuilder`, or from another map with `changed`.
     """
 
-    __slots__ = ("_count", "_mask", "blob", "newer", "profiles", "slots")
+    __slots__ = ("_count", "_fitted", "_mask", "blob", "newer", "profiles", "slots")
 
     def __init__(
         self,
@@ -76,6 +76,8 @@ class DomainMap(Mapping[Name, Profile]):
         self.profiles = profiles
         self.newer = newer
         self._count = count
+        # The argument of the last `with_profiles`, and the overlay that resulted from it.
+        self._fitted: tuple[Mapping[str, Profile], Newer] = ({}, _NOTHING_NEWER)
         self._mask = len(slots) - 1
 
     @classmethod
@@ -175,21 +177,29 @@ class DomainMap(Mapping[Name, Profile]):
             del changes[name]
         newer = newer_domains(self).changed(changes, gone)
         updated = DomainMap(self.blob, self.slots, self.profiles, count, newer)
+        updated._fitted = self._fitted
         return updated if updated.space >= 0 else updated.settled()
 
     def with_profiles(self, profiles: Mapping[str, Profile]) -> "DomainMap":
-        """Return a copy in which each profile is replaced by its namesake in `profiles`."""
+        """Return a copy in which each profile is replaced by its namesake in `profiles`.
+
+        If the profiles are those of the last call, only the domains changed since are visited.
+        """
         replacements = tuple(profiles.get(profile.name, profile) for profile in self.profiles)
-        newer = self.newer
+        newer, (last_profiles, last_newer) = self.newer, self._fitted
         if newer is not None:
+            names = newer if differing(last_profiles, profiles) else differing(last_newer, newer)
             newer = newer.changed(
                 {
-                    name: profiles.get(profile.name, profile)
-                    for name, profile in newer.items()
-                    if profile is not None
+                    name: profiles[profile.name]
+                    for name in names
+                    if (profile := newer.get(name)) is not None
+                    and profiles.get(profile.name, profile) is not profile
                 }
             )
-        return DomainMap(self.blob, self.slots, replacements, self._count, newer)
+        updated = DomainMap(self.blob, self.slots, replacements, self._count, newer)
+        updated._fitted = dict(profiles), newer_domains(updated)
+        return updated
 
     def settled(self) -> "DomainMap":
         """Return an equal map whose overlay is merged into new blocks."""

@@ -109,7 +109,7 @@ class Misses:
                     self._later = outcome
                     return None
                 reply = outcome
-            elif _is_about_transfers(query, self.snapshot):
+            elif _is_about_transfers(query, self.snapshot, client):
                 reply = self._answer_secondary(packet, query, asker)
                 if reply is None:
                     return None
@@ -232,13 +232,13 @@ def _on_demand_signer(table: Table) -> "OnDemandSigner":
     return OnDemandSigner(table)
 
 
-def _is_about_transfers(query: Query, snapshot: Snapshot) -> bool:
-    """Return whether a query is for the transfer code: AXFR, IXFR, NOTIFY, or signed with TSIG."""
+def _is_about_transfers(query: Query, snapshot: Snapshot, client: bytes) -> bool:
+    """Return whether a query is for the transfer code, such as AXFR, NOTIFY or one with TSIG."""
     if snapshot.transfers is None and not snapshot.feeds:
         return False
     from rrdns.features.secondaries.requests import concerns
 
-    return concerns(query, snapshot)
+    return concerns(query, snapshot, client)
 
 
 def _rcode(query: Query, reply: bytes) -> int:

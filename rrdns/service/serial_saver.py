@@ -96,7 +96,7 @@ class SerialSaves:
         return Serials(
             zones,
             profiles,
-            None if listing is None else (listing.serial, listing.fingerprint),
+            None if listing is None else listing.saved,
             gone,
             self._members(snapshot),
             is_followed=snapshot.transfers is not None,

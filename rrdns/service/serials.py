@@ -14,6 +14,7 @@ from rrdns.model.names import ROOT, Name, from_text
 from rrdns.model.serials import newest
 from rrdns.model.settings import Config
 from rrdns.model.snapshot import Snapshot
+from rrdns.model.sources import API
 from rrdns.model.zone_map import own_zones
 from rrdns.process.threads import in_background
 from rrdns.service.component import Component
@@ -45,6 +46,11 @@ def _open_journals(config: Config) -> "ZoneJournals":
     return ZoneJournals(config)
 
 
+def may_miss_changes(config: Config) -> bool:
+    """Return whether a server can lack domains unawares: nobody repeats a missed API request."""
+    return any(source.name == API for source in config.sources.others)
+
+
 def resumed(config: Config) -> tuple[Config, Serials]:
     """Return the configuration with its serials continued from disk, and the saved serials."""
     file, now = _file(config), int(time.time())
@@ -64,10 +70,15 @@ class ZoneSerials(Component):
 
     - `known` has the saved serials that `resumed` returned.
     - `left_seconds` returns the time until a zone expires. The feature `primaries` sets it.
+    - `are_lists_current`: this server's catalog may replace those of other servers. The feature
+      `secondaries` keeps it up to date.
+    - `has_own_history`: the saved serials are the last ones that this server has served.
     """
 
     def __init__(self, publisher: Publisher, known: Serials) -> None:
         self.left_seconds: Callable[[Name], int | None] = lambda _: None
+        self.are_lists_current = not may_miss_changes(publisher.config)
+        self.has_own_history = known.is_followed and not known.is_copy
         # The journals of zone changes for IXFR; None until a configuration has `transfers`.
         self._journals: ZoneJournals | None = None
         if publisher.config.transfers is not None:
@@ -163,13 +174,10 @@ class ZoneSerials(Component):
         from rrdns.features.secondaries.catalog_changes import first_listing
 
         known, now = self._known.catalog, int(time.time())
-        if self._listing is not None:
-            known = self._listing.serial, self._listing.fingerprint
         journals = {} if self._journals is None else self._journals.current
         journal = journals.get(wanted.name, NO_CHANGES)
-        return first_listing(
-            config, wanted, known, now, journal=journal, in_doubt=self._known.is_copy
-        )
+        is_current = self.are_lists_current and self.has_own_history
+        return first_listing(config, wanted, known, now, journal=journal, is_current=is_current)
 
     # --- callbacks that the publisher calls to assign serials -----------------------------------
 
@@ -183,12 +191,20 @@ class ZoneSerials(Component):
         held, stale = self._heeded = self._held.copy(), self._stale.copy()
         change = with_held(change, config, held, stale)
         wanted = None if config.transfers is None else config.transfers.catalog
-        if wanted is not None and self._listing is not None and self._listing.catalog == wanted:
-            from rrdns.features.secondaries.catalog_changes import next_listing
+        self._next = None
+        if wanted is not None:
+            from rrdns.features.secondaries.catalog_changes import reloaded_listing
 
-            self._next = next_listing(self._listing, change, now, held.get(wanted.name))
-        else:
-            self._next = self._first_listing(config)
+            self._next = reloaded_listing(
+                self._listing,
+                config,
+                wanted,
+                change,
+                now,
+                unloaded=self._publisher.config.unloaded,
+                held=held.get(wanted.name),
+                is_current=self.are_lists_current,
+            )
         config = renumbered(config, served, change, now)
         if self._journals is None and config.transfers is not None:
             self._journals = _open_journals(self._publisher.config)
@@ -260,8 +276,12 @@ class ZoneSerials(Component):
             return False
         if not is_ahead(snapshot, name, serial, int(time.time())):
             return False
-        self._held[name] = serial
+        self.overtake(name, serial)
         return True
+
+    def overtake(self, name: Name, serial: int) -> None:
+        """Give a zone or the catalog a serial above `serial` in the next configuration."""
+        self._held[name] = serial
 
     # --- saving serials and raising outdated ones -----------------------------------------------
 

@@ -1,257 +1,167 @@
-"""BIND, Knot and NSD follow two rrdns primaries through outages, a key rollover and re-signing."""
+"""A new or stale rrdns server never takes zones from a real secondary, and losses are repaired."""
 
-import time
+import json
+import re
+import sqlite3
 from collections.abc import Iterator
-from contextlib import ExitStack
+from contextlib import ExitStack, closing
 from pathlib import Path
 
-import dns.exception
-import dns.message
-import dns.name
-import dns.query
-import dns.rdatatype
-import dns.rrset
 import pytest
-from support.machines.clock import Clock
 from support.machines.ports import free_port
-from support.machines.processes import background
-from support.machines.programs import require_program
-from support.servers.control import Control
-from support.servers.serving import RRDNS, nodes_at, rrdns
+from support.machines.processes import Background
+from support.servers.secondaries import Place, Secondaries
+from support.servers.serving import RRDNS, rrdns
 from support.waiting import wait_until
-from support.wire.validating import dns as validating
-
-from rrdns.features.dnssec.algorithms import ECDSAP256SHA256
-from rrdns.features.dnssec.key_directory import KeyDirectory
-from rrdns.features.dnssec.keys import Timing
-from rrdns.model.names import from_text
 
 pytestmark = pytest.mark.slow
 
-# Each server has its own address, by which the others identify it.
-OURS = ("127.0.0.51", "127.0.0.52")
-NODES = {"server1": "127.0.0.11", "server2": "127.0.0.12"}
-ZONE, HOST = "example.com.", "mx1.example.com."
-# Longer than the time that a server waits before it raises its serial above the other server's.
-QUIET_SECONDS = 3.0
-CONFIGURATION = """\
-server: {{listen: ["{address}:{port}"], http: null, control: {own}/c.sock, state_directory: {own}}}
-health: {{check: ehlo, port: {smtp}, interval: 500ms, fast_interval: 100ms}}
-dnssec: {{keys: {directory}/keys}}
-other_servers: [127.0.0.51:{first}, 127.0.0.52:{second}]
-nodes: {{server1: {{primary: 127.0.0.11}}, server2: {{primary: 127.0.0.12}}}}
-zones:
-  example.com:
-    dnssec: true
-    soa: {{serial: 2026122301, ttl: 1m}}
-    nameservers: {{ns1: 192.0.2.53, ns2: 192.0.2.54}}
-    hosts: {{mx1: {{role: primary}}}}
-transfers:
-  secondaries:
-    - {{address: 127.0.0.1, port: {bind}}}
-    - {{address: 127.0.0.61, port: {knot}}}
-    - {{address: 127.0.0.63, port: {nsd}}}
-"""
-BIND = """\
-options {{
-  directory "{own}"; pid-file "{own}/pid"; session-keyfile "{own}/key"; recursion no; notify no;
-  transfer-source 127.0.0.1;
-  listen-on port {port} {{ 127.0.0.1; }}; listen-on-v6 {{ none; }}; dnssec-validation no;
-}};
-controls {{ }};
-zone "example.com" {{
-  type secondary; file "zone"; primaries {{ 127.0.0.51 port {first}; 127.0.0.52 port {second}; }};
-}};
-"""
-KNOT = """\
-server:
-    listen: 127.0.0.61@{port}
-    rundir: "{own}"
-database:
-    storage: "{own}"
-remote:
-  - id: a
-    address: 127.0.0.51@{first}
-    via: 127.0.0.61
-  - id: b
-    address: 127.0.0.52@{second}
-    via: 127.0.0.61
-acl:
-  - id: changes
-    address: [127.0.0.51, 127.0.0.52]
-    action: notify
-zone:
-  - domain: example.com
-    storage: "{own}"
-    master: [a, b]
-    acl: changes
-"""
-NSD = """\
-server:
-    ip-address: 127.0.0.63
-    port: {port}
-    username: ""
-    zonesdir: "{own}"
-    pidfile: ""
-    database: ""
-    zonelistfile: "{own}/zone.list"
-    xfrdfile: "{own}/xfrd.state"
-    xfrdir: "{own}"
-remote-control:
-    control-enable: no
-zone:
-    name: "example.com"
-    request-xfr: 127.0.0.51@{first} NOKEY
-    request-xfr: 127.0.0.52@{second} NOKEY
-    outgoing-interface: 127.0.0.63
-    allow-notify: 127.0.0.51 NOKEY
-    allow-notify: 127.0.0.52 NOKEY
-"""
-SECONDARIES = {
-    "bind": ("named", "127.0.0.1", BIND, ["-g", "-c"]),
-    "knot": ("knotd", "127.0.0.61", KNOT, ["--config"]),
-    "nsd": ("nsd", "127.0.0.63", NSD, ["-d", "-c"]),
-}
+SECRET = "MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY="
+HERE = "127.0.0.1"
+CATALOG = "catalog.example.com"
+DOMAINS = ["customer.test", *(f"customer{number}.test" for number in range(9))]
+ZONE = "@ 300 SOA ns.panel.test. root {} 7200 900 1209600 300\n@ 300 NS ns.panel.test.\n"
 
 
-class Fleet:
-    """Two rrdns primaries, and the addresses of their secondaries."""
+class Server:
+    """One of two rrdns peers, with domains from the API and a hosted zone."""
 
-    def __init__(self, directory: Path, stack: ExitStack) -> None:
-        self.clock = Clock(directory)
-        smtp = free_port(NODES["server1"])
-        self.ports = {kind: free_port(entry[1]) for kind, entry in SECONDARIES.items()}
-        self.own_ports = [free_port(address) for address in OURS]
-        # Generate the key in advance, or two servers that start together would each generate their
-        # own.
-        KeyDirectory(directory / "keys").generate(from_text(ZONE), ECDSAP256SHA256, Timing())
-        both = dict(zip(("first", "second"), self.own_ports, strict=True))
-        self.paths, self.servers = [], []
-        for number, (address, port) in enumerate(zip(OURS, self.own_ports, strict=True)):
-            own = directory / f"server{number}"
-            own.mkdir()
-            path = own / "rrdns.yaml"
-            path.write_text(
-                CONFIGURATION.format(
-                    address=address,
-                    port=port,
-                    own=own,
-                    directory=directory,
-                    smtp=smtp,
-                    **self.ports,
-                    **both,
-                )
-            )
-            command = [*RRDNS, "-c", str(path), "serve"]
-            self.paths.append(str(path))
-            self.servers.append(
-                stack.enter_context(background(command, own / "log", self.clock.env))
-            )
-        for kind, (program, _, text, words) in SECONDARIES.items():
-            own = directory / kind
-            own.mkdir()
-            (own / "conf").write_text(text.format(own=own, port=self.ports[kind], **both))
-            command = [require_program(program), *words, str(own / "conf")]
-            stack.enter_context(background(command, own / "log", self.clock.env))
-        places = {name: [f"{address}:{smtp}"] for name, address in NODES.items()}
-        self.nodes = stack.enter_context(nodes_at(places, directory))
-        for server in self.servers:
-            server.wait_for_output("ready listen=")
+    def __init__(self, directory: Path, port: int, ports: list[int], secondary: int) -> None:
+        directory.mkdir()
+        (directory / "fleet.key").write_text(SECRET)
+        self.directory, self.path = directory, directory / "rrdns.yaml"
+        self.process: Background | None = None
+        config = {
+            "server": {
+                "listen": f"{HERE}:{port}",
+                "http": None,
+                "control": "control.sock",
+                "state_directory": str(directory),
+            },
+            "health": {"check": "none"},
+            "nodes": {"filter1": "192.0.2.11"},
+            "zones": {
+                "example.com": {"nameservers": {"ns1": HERE}, "hosts": {"mx1": {"role": "primary"}}}
+            },
+            "profiles": {
+                "default": {"nameservers": ["ns1.example.com."], "mx": ["10 mx1.example.com."]}
+            },
+            "domains": [{"api": True}, {"zone_files": "*.zone"}],
+            "peers": {"servers": [f"{HERE}:{each}" for each in ports]},
+            "transfers": {
+                "keys": {"fleet": {"secret_file": "fleet.key"}},
+                "secondaries": [
+                    {"address": HERE, "port": secondary, "key": "fleet"},
+                    # PowerDNS transfers the catalog's members without a key.
+                    {"address": HERE, "port": secondary, "notify": False},
+                ],
+                "catalog": {"name": CATALOG},
+            },
+        }
+        self.path.write_text(json.dumps(config))
+        self.write_zone(1)
 
-    def ask(self, kind: str, name: str, rrtype: str) -> dns.rrset.RRset:
-        """Return what a secondary answers, once its signature is checked."""
-        query = dns.message.make_query(name, rrtype, want_dnssec=True)
-        reply = dns.query.udp(query, SECONDARIES[kind][1], timeout=2, port=self.ports[kind])
-        owner, wanted = dns.name.from_text(name), dns.rdatatype.from_text(rrtype)
-        rrset = reply.get_rrset(reply.answer, owner, 1, wanted)
-        signature = reply.get_rrset(reply.answer, owner, 1, dns.rdatatype.RRSIG, wanted)
-        keys = rrset if rrtype == "DNSKEY" else self.ask(kind, ZONE, "DNSKEY")
-        by_name = {dns.name.from_text(ZONE): keys}
-        validating.dnssec.validate(rrset, signature, by_name, now=self.clock.now())
-        return rrset
+    def write_zone(self, version: int) -> None:
+        text = ZONE.format(version) + f"www 300 A 192.0.2.{version}\n"
+        (self.directory / "shop.test.zone").write_text(text)
 
-    def all_have(self, what: str, name: str, rrtype: str, wanted: set[str] | int) -> None:
-        """Wait until every secondary returns these records, or this number of records."""
+    def start(self) -> None:
+        log = self.directory / "rrdns.log"
+        log.unlink(missing_ok=True)
+        self.process = Background([*RRDNS, "-c", str(self.path), "serve"], log)
+        self.process.wait_for_output("ready listen=", 60)
 
-        def done() -> bool:
-            try:
-                answers = [self.ask(kind, name, rrtype) for kind in SECONDARIES]
-            except (AttributeError, OSError, dns.exception.DNSException):
-                return False
-            given = [{rdata.to_text() for rdata in rrset} for rrset in answers]
-            return all(each == wanted or len(each) == wanted for each in given)
+    def kill(self) -> None:
+        if self.process is not None:
+            self.process.kill()
 
-        wait_until(done, 60, what)
+    def run(self, *words: str) -> None:
+        done = rrdns("-c", str(self.path), *words)
+        assert done.returncode == 0, done.stdout + done.stderr
 
-    def agree(self) -> None:
-        """Wait until all secondaries have the same, current version of one primary's zone."""
+    def wait_for_status(self, text: str) -> None:
+        def is_shown() -> bool:
+            return text in " ".join(rrdns("-c", str(self.path), "status").stdout.split())
 
-        def done() -> bool:
-            newest = [self.newest(server) for server in range(2)]
-            soas = [
-                {rdata.to_text() for rdata in self.ask(kind, ZONE, "SOA")} for kind in SECONDARIES
-            ]
-            return newest[0] != newest[1] and soas[0] in newest and soas == soas[:1] * len(soas)
+        wait_until(is_shown, 120, f"{text!r} in the status; the logs are in {self.directory}")
 
-        wait_until(done, 60, "one version everywhere")
 
-    def settle(self) -> None:
-        """Wait until neither server gives the zone a newer serial for some time."""
-        seen: list[tuple[float, object]] = [(0.0, None)]
-
-        def done() -> bool:
-            now = [self.newest(server) for server in range(2)]
-            if now != seen[0][1]:
-                seen[0] = time.monotonic(), now
-            return time.monotonic() - seen[0][0] > QUIET_SECONDS
-
-        wait_until(done, 60, "no newer versions")
-
-    def newest(self, server: int) -> set[str]:
-        """Return the SOA of one server."""
-        query = dns.message.make_query(ZONE, "SOA")
-        reply = dns.query.udp(query, OURS[server], timeout=60, port=self.own_ports[server])
-        return {rdata.to_text() for rdata in reply.answer[0]}
+def add_primary(kind: str, place: Place, port: int) -> None:
+    """Add a second primary to the files that were made from the shipped ones."""
+    if kind == "powerdns":
+        with closing(sqlite3.connect(place.directory / "pdns.sqlite3")) as database, database:
+            database.execute("UPDATE domains SET master = master || ?", (f", {HERE}:{port}",))
+        return
+    name, old, new = {
+        "bind": ("named.conf", r'port \d+ key "fleet";', rf'\g<0> {HERE} port {port} key "fleet";'),
+        "knot": ("knot.conf", r"(?s)remote:\n(.*)", rf"remote:\n  - id: other\n    address:"
+                 rf" {HERE}@{port}\n    key: fleet\n\1"),
+        "nsd": ("nsd.conf", r"    allow-notify:", rf"    request-xfr: {HERE}@{port} fleet\n\g<0>"),
+    }[kind]  # fmt: skip
+    path = place.directory / name
+    text = re.sub(old, new, path.read_text())
+    path.write_text(text.replace("master: rrdns", "master: [other, rrdns]"))
 
 
 @pytest.fixture
-def fleet(tmp_path: Path) -> Iterator[Fleet]:
+def lab(kind: str, tmp_path: Path) -> Iterator[tuple[Server, Server, Place]]:
+    """A first installation with an empty API list; the second server is not started yet."""
+    *ports, port = (free_port(HERE) for _ in range(3))
+    first, second = (Server(tmp_path / str(each), each, ports, port) for each in ports)
+    place = Place(HERE, port, HERE, ports[0], SECRET, tmp_path, ["shop.test"])
+    secondaries = Secondaries({kind: place})
+    add_primary(kind, place, ports[1])
     with ExitStack() as stack:
-        yield Fleet(tmp_path, stack)
+        for each in (first, second, secondaries):
+            stack.callback(each.kill)
+        first.start()
+        secondaries.start(kind)
+        wait_until(lambda: place.ask("mx1.example.com", "A"), 120, f"the MX host in {tmp_path}")
+        yield first, second, place
 
 
-def test_the_newest_change_wins_whichever_server_dies(fleet: Fleet) -> None:
-    both = set(NODES.values())
-    fleet.all_have("both nodes", HOST, "A", both)
-    first, second = (Control(Path(path).parent / "c.sock") for path in fleet.paths)
-    # Change both servers differently within one second, so that two versions get the same serial.
-    first.put("server1", "down")
-    second.put("server2", "down")
-    fleet.agree()
-    # Give the second server more changes, which would put it ahead if serials counted changes.
-    for state in ("up", "down", "auto"):
-        second.put("server2", state)
-    first.put("server1", "auto")
-    fleet.all_have("both nodes again", HOST, "A", both)
-    # Both servers raised their serials above each other's. With equal contents, that must stop.
-    fleet.settle()
-    # An override that only one server has disappears when that server dies.
-    second.put("server1", "down")
-    fleet.all_have("one node", HOST, "A", {NODES["server2"]})
-    fleet.servers[1].kill()
-    fleet.all_have("the nodes of the living server", HOST, "A", both)
-    # Advance the clock, because the rapid changes have used up the serials of the next few seconds.
-    fleet.clock.put_forward(10)
-    fleet.nodes["server1"].kill()
-    fleet.all_have("the living node", HOST, "A", {NODES["server2"]})
-    assert rrdns("-c", fleet.paths[0], "dnssec", "roll", ZONE).returncode == 0
-    fleet.all_have("both keys", ZONE, "DNSKEY", 2)
-    # Advance 16 days in steps: signatures last at most two weeks, and a secondary's zone expires
-    # after one.
-    before = fleet.newest(0)
-    for _ in range(4):
-        fleet.clock.put_forward(4 * 86400)
-        fleet.all_have("valid answers", HOST, "A", {NODES["server2"]})
-    wait_until(lambda: fleet.newest(0) != before, 60, "new signatures")
-    fleet.all_have("the newest version", ZONE, "SOA", fleet.newest(0))
-    fleet.all_have("both keys", ZONE, "DNSKEY", 2)
+def wait_for_domains(place: Place, count: int) -> None:
+    def is_served() -> bool:
+        return sum(map(bool, place.answers(DOMAINS, "MX").values())) == count
+
+    wait_until(is_served, 120, f"{count} domains; the logs are in {place.directory}")
+
+
+@pytest.mark.parametrize("kind", ["bind", "knot", "powerdns"])
+def test_a_new_server_keeps_the_zones_and_a_loss_is_repaired(lab, kind: str) -> None:
+    first, second, place = lab
+    first.run("domain", "add", *DOMAINS)
+    wait_for_domains(place, len(DOMAINS))
+    second.start()
+    second.run("domain", "add", "new.test")
+    second.wait_for_status("so the secondaries keep the larger one")
+    assert all(place.answers(DOMAINS, "MX").values())
+    assert not place.ask("new.test", "MX")
+    # PowerDNS may miss a catalog change because of its own database lock.
+    if kind != "powerdns":
+        second.run("domain", "accept", CATALOG)
+        wait_for_domains(place, 0)
+        wait_for_domains(place, len(DOMAINS))
+        assert "event=catalog_republished" in (first.directory / "rrdns.log").read_text()
+
+
+@pytest.mark.parametrize("kind", ["bind", "nsd"])
+def test_a_returning_server_keeps_its_old_hosted_zone_to_itself(lab) -> None:
+    first, second, place = lab
+
+    def wait_for_version(version: int) -> None:
+        wanted = {f"192.0.2.{version}"}
+        wait_until(lambda: place.ask("www.shop.test", "A") == wanted, 120, f"version {version}")
+
+    first.write_zone(2)
+    first.run("reload")
+    wait_for_version(2)
+    second.start()
+    second.wait_for_status("rrdns domain accept shop.test")
+    assert place.ask("www.shop.test", "A") == {"192.0.2.2"}
+    second.run("domain", "accept", "shop.test")
+    wait_for_version(1)
+    # A real change replaces the raised serial, although the file's own serial is lower.
+    first.write_zone(3)
+    first.run("reload")
+    wait_for_version(3)

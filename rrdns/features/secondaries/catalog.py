@@ -10,7 +10,7 @@ from hashlib import blake2b
 from rrdns.features.secondaries.model import Catalog
 from rrdns.features.secondaries.streams import encode
 from rrdns.model.names import ROOT, Name, Prefix
-from rrdns.model.rrtypes import NS, PTR, SOA, TXT
+from rrdns.model.rrtypes import CLASS_IN, NS, PTR, SOA, TXT
 from rrdns.model.zones import RRset
 
 ZONES = b"\x05zones"
@@ -48,7 +48,7 @@ def fingerprint(catalog: Catalog, names: Iterable[Name]) -> int:
 def listed(zones: Collection[Name], domains: Collection[Name]) -> Iterator[Name]:
     """Yield each catalog member once: all zones, then the domains that are not also zones.
 
-    A name can be both if a primary's catalog supplies a zone for a listed domain.
+    A name can be both a hosted zone and a listed domain.
     """
     covered = {name for name in zones if name in domains}
     yield from zones
@@ -67,9 +67,15 @@ def encoded(names: Iterable[Name], group: str | None, apex: bytes) -> Iterator[b
     """Yield a catalog's records except the SOA in wire format."""
     yield from encode(b"", RRset(NS, _TTL_SECONDS, (_INVALID,)), apex)
     yield from encode(VERSION, RRset(TXT, _TTL_SECONDS, (b"\x012",)), apex)
+    # The same records as `member` gives, without an RRset for each: there may be a million.
+    pointer = ZONES + apex + struct.pack("!HHI", PTR, CLASS_IN, _TTL_SECONDS)
+    text = RRset(TXT, _TTL_SECONDS, () if group is None else (_string(group.encode()),))
+    grouped = b"".join(encode(ZONES, text, apex))
     for name in names:
-        for owner, rrset in member(name, group):
-            yield from encode(owner, rrset, apex)
+        label = _label(name)
+        yield label + pointer + len(name).to_bytes(2, "big") + name
+        if grouped:
+            yield _GROUP + label + grouped
 
 
 def _label(name: Name) -> bytes:

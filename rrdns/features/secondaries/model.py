@@ -55,6 +55,11 @@ class Transfers:
     catalog: Catalog | None = None
     acme: TsigKey | None = None
 
+    @property
+    def allows_keyless(self) -> bool:
+        """Whether some secondary may transfer zones without a TSIG key."""
+        return any(entry.key is None for entry in self.secondaries)
+
 
 @dataclass(frozen=True, slots=True)
 class Change:
@@ -84,13 +89,32 @@ NO_CHANGES: Final = Journal()
 class Listing:
     """The catalog zone as it is served now: its serial, and the journal of its members.
 
-    `fingerprint` identifies the set of all members.
+    - `fingerprint` identifies the set of all members, and `members` is their number.
+    - `is_partial`: members may be missing, because a domain source has not loaded.
+    - `before`: for a partial catalog, the serial and fingerprint of the last complete one.
     """
 
     catalog: Catalog
     serial: int
     fingerprint: int = 0
     journal: Journal = NO_CHANGES
+    members: int = 0
+    is_partial: bool = False
+    before: tuple[int, int] | None = None
+
+    @property
+    def saved(self) -> tuple[int, int] | None:
+        """The serial and fingerprint from which the next complete catalog continues."""
+        return self.before if self.is_partial else (self.serial, self.fingerprint)
+
+
+@dataclass(frozen=True, slots=True)
+class Version:
+    """A server's version of its catalog or of a hosted zone; `members` is 0 for the latter."""
+
+    serial: int
+    members: int
+    digest: bytes
 
 
 @dataclass(frozen=True, slots=True)
@@ -114,7 +138,8 @@ class LastTransfer:
 class SecondaryState:
     """The state of a secondary.
 
-    - `behind`: the number of zones of which it may have an old version.
+    - `behind`: the number of zones that it lacks, or of which it may have an old version.
+    - `ahead`: the number of hosted zones of which it has another version with a higher serial.
     - `late`: the number of zones that have been behind for more than a minute.
     - `results`: the number of NOTIFY messages, by result.
     - `refuses`: the secondary seems to serve none of our zones.
@@ -128,3 +153,4 @@ class SecondaryState:
     last_transfer: LastTransfer | None = None
     late: int = 0
     refuses: bool = False
+    ahead: int = 0

@@ -21,7 +21,7 @@ from rrdns.features.secondaries.notify import held, judged, notify, question, re
 from rrdns.features.secondaries.notify_state import NotifyWindow, PendingZone, Stage, socket_to
 from rrdns.model.endpoints import Endpoint
 from rrdns.model.names import Name, to_text
-from rrdns.model.rrtypes import SERVFAIL
+from rrdns.model.rrtypes import NOERROR, SERVFAIL
 from rrdns.model.serials import is_newer
 from rrdns.model.zones import RRset
 
@@ -51,6 +51,9 @@ class Notifier:
 
     - `results`: the number of NOTIFY messages, by result.
     - `is_open`: the secondary has reported a serial at least once. Some refuse our SOA queries.
+    - `missing`: the zones that the secondary does not serve, although it uses the catalog.
+    - `catalog`: the name of the catalog zone, if there is one.
+    - `uses_catalog`: whether the secondary accepts NOTIFY for the catalog; None until it replies.
     - `source`: the local address to send from, or None for any.
     - `on_other`: called with a zone and the secondary's serial if that serial is newer than ours.
       It is also called if the secondary reached our serial without a transfer from this server.
@@ -77,6 +80,9 @@ class Notifier:
         self._pump: asyncio.TimerHandle | None = None
         self._width = NotifyWindow()
         self.is_open = False
+        self.catalog: Name | None = None
+        self.uses_catalog: bool | None = None
+        self.missing: set[Name] = set()
         self._is_silent = False
         self._heard_at = float("-inf")
         self._socket = socket_to(self.endpoint, source)
@@ -99,7 +105,13 @@ class Notifier:
         # Unchecked zones count only if the secondary is not responding. A responsive one will be
         # queried for them soon, and most of them are up to date.
         notified = sum(entry.gets_notify for entry in self._open.values())
-        return notified + len(self._changed) + (len(self._unsure) if self._is_silent else 0)
+        unsure = len(self._unsure) if self._is_silent else 0
+        return notified + len(self._changed) + unsure + len(self.missing)
+
+    @property
+    def is_idle(self) -> bool:
+        """Whether no zones are queued."""
+        return not self._changed and not self._unsure
 
     @property
     def late(self) -> int:
@@ -122,6 +134,7 @@ class Notifier:
 
     def note_transfer(self, zone: Name, serial: int) -> None:
         """Record a transfer to the secondary, and stop notifying if `serial` is current."""
+        self.missing.discard(zone)
         entry = self._open.get(zone)
         if entry is not None and not is_newer(entry.serial, serial):
             self._finish(zone)
@@ -172,9 +185,11 @@ class Notifier:
         soa, now = self._soas(zone), asyncio.get_running_loop().time()
         entry = self._open.get(zone)
         self._close(zone)
+        gets_notify = stage is Stage.NOTIFIED
+        if soa is None or gets_notify:
+            self.missing.discard(zone)
         if soa is None:
             return None
-        gets_notify = stage is Stage.NOTIFIED
         # Reuse the message where possible, so that a late reply to an earlier attempt still
         # matches.
         is_new = entry is None or entry.soa != soa or entry.gets_notify < gets_notify
@@ -279,6 +294,10 @@ class Notifier:
         self._note(result)
         if not is_heard:
             return
+        if zone == self.catalog:
+            self.uses_catalog = rcode == NOERROR
+            if not self.uses_catalog:
+                self.missing.clear()
         if entry.stage is Stage.NOTIFIED:
             self._move(zone, Stage.ANSWERED, _FETCH_SECONDS)
         self._note_reply()
@@ -291,6 +310,11 @@ class Notifier:
             # outdated.
             serial = entry.serial - 1
         self.is_open |= serial is not None
+        if serial is not None:
+            self.missing.discard(zone)
+        elif self.is_open and self.uses_catalog and zone != self.catalog:
+            # Knot and PowerDNS do not answer queries for the catalog itself.
+            self.missing.add(zone)
         if serial is None and not self.is_open:
             # This secondary may refuse all our SOA queries, so rely on NOTIFY alone.
             if not entry.gets_notify:

@@ -24,11 +24,13 @@ from rrdns.dns.query import (
 from rrdns.dns.responder import encode_response, respond_to
 from rrdns.dns.tsig import ERROR_MNEMONICS, Chain, check, refuse
 from rrdns.features.acme.updates import Update, read_update
+from rrdns.features.dnssec.rrsets import signature_of
 from rrdns.features.primaries.notify import judge, why_ignored
 from rrdns.features.secondaries import catalog, streams
 from rrdns.features.secondaries.contents import records, soa_of, zone_at
 from rrdns.features.secondaries.differences import serial_of, since
 from rrdns.features.secondaries.model import NO_CHANGES, Journal, Transfers, TsigKey
+from rrdns.features.secondaries.peer_versions import VERSION_TYPE, rdata_of, version_of
 from rrdns.model.names import Name
 from rrdns.model.rrtypes import (
     AXFR,
@@ -100,14 +102,16 @@ class _Source:
     withheld: str | None = None
 
 
-def concerns(query: Query, snapshot: Snapshot) -> bool:
+def concerns(query: Query, snapshot: Snapshot, client: bytes = bytes(4)) -> bool:
     """Return whether a query must go to `answer` instead of the ordinary responder."""
     transfers = snapshot.transfers
     if query.opcode == OPCODE_NOTIFY and snapshot.feeds:
         return query.error is None
     if transfers is None or query.error is not None:
         return False
-    return bool(query.tsig_at) or _is_transfer_request(query, transfers)
+    if query.tsig_at or _is_transfer_request(query, transfers):
+        return True
+    return _refreshes(query, snapshot, client, None)
 
 
 def _is_transfer_request(query: Query, transfers: Transfers) -> bool:
@@ -160,8 +164,11 @@ def answer(
     if query.opcode == OPCODE_UPDATE and chain is not None and chain.key == transfers.acme:
         update = read_update(packet, query, snapshot.zones.get(query.name))
         return Answer(iter(()), chain, update=update)
-    if wants_zone or (chain is not None and _refreshes(query, snapshot, asker, chain.key)):
+    key = None if chain is None else chain.key
+    if wants_zone or _refreshes(query, snapshot, asker.client, key):
         return _zone(packet, query, snapshot, asker, chain, is_busy=is_busy)
+    if (version := _version(query, snapshot, key)) is not None:
+        return Answer(streams.messages(query, version, b""), chain)
     reserved = 0 if chain is None else chain.octets
     reply = respond_to(query, snapshot, asker, rotation=rotation, reserved_bytes=reserved)
     if query.opcode == OPCODE_UPDATE and chain is not None:
@@ -186,21 +193,32 @@ def _notified(query: Query, snapshot: Snapshot, asker: Asker, chain: Chain | Non
     return Answer(iter([reply]), chain, notified=query.name, ignored=ignored)
 
 
-def _refreshes(query: Query, snapshot: Snapshot, asker: Asker, key: TsigKey) -> bool:
+def _version(query: Query, snapshot: Snapshot, key: TsigKey | None) -> Iterator[bytes] | None:
+    """Return the encoded answer if a peer asks for a zone's version with a secondary's key."""
+    keys = (entry.key for entry in (snapshot.transfers or Transfers()).secondaries)
+    if query.rrtype != VERSION_TYPE or key is None or key not in keys:
+        return None
+    version = version_of(snapshot, query.name)
+    if version is None:
+        return None
+    return streams.encode(b"", RRset(VERSION_TYPE, 0, (rdata_of(version),)), streams.TO_QUESTION)
+
+
+def _refreshes(query: Query, snapshot: Snapshot, client: bytes, key: TsigKey | None) -> bool:
     """Return whether this is an authorized secondary's SOA query that needs a special reply.
 
     There are two such cases. For a signed filtered domain, secondaries get the serial of the newest
     signatures instead of the profile's shared serial. A query with the EDNS EXPIRE option (RFC
     7314) needs that option in the reply.
     """
-    if query.rrtype != SOA or query.rrclass != CLASS_IN:
+    if query.opcode != OPCODE_QUERY or query.rrtype != SOA or query.rrclass != CLASS_IN:
         return False
     place = zone_at(snapshot, query.name)
     is_signed = place is not None and place.signed is not None and query.name in snapshot.domains
-    if place is not None and query.edns is not None:
+    if place is not None and query.edns is not None and key is not None:
         is_signed |= OPTION_EXPIRE in query.edns.first_options
     transfers = snapshot.transfers
-    return is_signed and transfers is not None and may_transfer(transfers, asker.client, key, b"")
+    return is_signed and transfers is not None and may_transfer(transfers, client, key, b"")
 
 
 def _refused(
@@ -259,8 +277,8 @@ def _zone(
     opt = _opt(query, snapshot, asker, source.soa)
     if query.rrtype == SOA:
         report = Report("soa", "ok", query.name, serial, key, is_question=True)
-        answers = streams.messages(query, streams.encode(b"", source.soa, apex), opt)
-        return Answer(answers, chain, report)
+        rows = _soa_answer(query, snapshot, source.soa, apex)
+        return Answer(streams.messages(query, rows, opt), chain, report)
     client_serial = _known_serial(packet, query) if query.rrtype == IXFR else None
     if query.rrtype == IXFR and client_serial is None:
         return refused(FORMERR, "formerr")
@@ -282,6 +300,17 @@ def _zone(
     is_question = kind == "soa" and client_serial is not None and is_newer(serial, client_serial)
     report = Report(kind, "ok", query.name, serial, key, is_question)
     return Answer(messages, chain, report)
+
+
+def _soa_answer(query: Query, snapshot: Snapshot, soa: RRset, apex: bytes) -> Iterator[bytes]:
+    """Yield the encoded SOA, and its signatures for a query with the DO bit.
+
+    PowerDNS compares them with its own, and a validating resolver may share a secondary's address.
+    """
+    yield from streams.encode(b"", soa, apex)
+    place = zone_at(snapshot, query.name)
+    if place is not None and place.signed is not None and query.edns and query.edns.dnssec_ok:
+        yield from streams.encode(b"", signature_of(place, place.signed, b"", soa), apex)
 
 
 def _opt(query: Query, snapshot: Snapshot, asker: Asker, soa: RRset) -> bytes:

@@ -4,7 +4,7 @@ import asyncio
 import ipaddress
 import logging
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from contextlib import AsyncExitStack, suppress
 from dataclasses import replace
 from functools import partial
@@ -15,12 +15,15 @@ from rrdns.features.secondaries.differences import serial_of
 from rrdns.features.secondaries.model import LastTransfer, Secondary, SecondaryState
 from rrdns.features.secondaries.notifier import Notifier
 from rrdns.features.secondaries.notify_state import source_for
+from rrdns.features.secondaries.peer_versions import version_of
 from rrdns.features.secondaries.requests import Report
 from rrdns.features.secondaries.versions import SecondaryVersions
+from rrdns.features.secondaries.watch import Evidence, Watch, Watched
 from rrdns.model.domain_changes import differences
 from rrdns.model.domains import DomainMap
 from rrdns.model.endpoints import Endpoint
 from rrdns.model.names import Name, to_text
+from rrdns.model.packed_zones import PackedSets
 from rrdns.model.serials import is_newer
 from rrdns.model.settings import Config
 from rrdns.model.snapshot import Snapshot
@@ -31,6 +34,7 @@ from rrdns.process.threads import in_background
 from rrdns.service.component import Component
 from rrdns.service.features import Context
 from rrdns.service.publisher import Publisher
+from rrdns.service.serials import ZoneSerials
 from rrdns.table.table import Table
 from rrdns.web.feature_status import FeatureStatus
 
@@ -52,30 +56,27 @@ class _TrackedSecondary:
         # Serials are tracked only for the catalog and our own zones, because there may be a million
         # filtered domains.
         self.serials: dict[Name, int] = {}
+        self.evidence = Evidence()
+        # The hosted zones that have changed here, and whose NOTIFY is still open.
+        self.changed: set[Name] = set()
 
 
 def create(context: Context) -> "Secondaries":
     """Return the feature's component, which gets the result of each transfer."""
-    secondaries = Secondaries(context.publisher, context.serials.note_held)
+    secondaries = Secondaries(context.publisher, context.serials)
+    context.domains.republish = secondaries.watch.accept
     context.answers.set_transfer_listener(secondaries.note_transfer)
     return secondaries
 
 
 class Secondaries(Component):
-    """Notifies secondaries of every published change, and of all zones at the start.
+    """Notifies secondaries of every published change, and of all zones at the start."""
 
-    `note_held` records that a secondary has a newer serial than ours, and returns whether the next
-    configuration must jump past it. If the serial equals ours, ours is increased too.
-    """
-
-    def __init__(
-        self,
-        publisher: Publisher,
-        note_held: Callable[[Name, int], bool] = lambda _zone, _serial: False,
-    ) -> None:
+    def __init__(self, publisher: Publisher, serials: ZoneSerials) -> None:
+        self.watch = Watch(publisher, serials, self._watched)
         self._publisher = publisher
-        self._note_held = note_held
-        self._versions = SecondaryVersions(note_held)
+        self._note_held = serials.note_held
+        self._versions = SecondaryVersions(serials.note_held)
         # When the serial of a zone last jumped past that of a secondary, in monotonic seconds.
         self._stepped: dict[Name, float] = {}
         self._is_stepping = False
@@ -90,6 +91,10 @@ class Secondaries(Component):
         self._loop = asyncio.get_running_loop()
         stack.callback(self._end)
         self.adopt(self._publisher.config)
+        self._tasks.start(self.watch.run())
+
+    def _watched(self) -> Watched:
+        return {place: (each.notifier, each.evidence) for place, each in self._tracked.items()}
 
     def _end(self) -> None:
         self._tasks.cancel()
@@ -100,7 +105,7 @@ class Secondaries(Component):
 
     def status(self) -> FeatureStatus:
         """Return the state of each secondary."""
-        return web.status(self.states())
+        return web.status(self.states(), tuple(self.watch.concerns()))
 
     def adopt(self, config: Config) -> None:
         """Switch to a new configuration's secondaries, and notify the new ones of all zones."""
@@ -131,6 +136,10 @@ class Secondaries(Component):
                     )
                     new.append(notifier)
                 self._tracked[place] = _TrackedSecondary(secondary, notifier)
+        wanted_catalog = None if transfers is None else transfers.catalog
+        for tracked in self._tracked.values():
+            if tracked.notifier is not None:
+                tracked.notifier.catalog = None if wanted_catalog is None else wanted_catalog.name
         if new:
             self._tasks.start(self._notify_all(new))
 
@@ -143,10 +152,13 @@ class Secondaries(Component):
         return None if place is None or place.contents.is_partial else soa_of(place)
 
     async def _notify_all(self, notifiers: list[Notifier]) -> None:
-        # Notify the catalog first: its consumers learn from it which zones exist.
         snapshot = self._publisher.table.snapshot
-        names = await in_background(lambda: [*_own(snapshot), *snapshot.domains])
+        names = await in_background(lambda: [*snapshot.zones, *snapshot.domains])
         for notifier in notifiers:
+            # The catalog gets a NOTIFY in any case: some secondaries answer no queries for it, and
+            # the reply shows whether they use it.
+            if notifier.catalog is not None:
+                notifier.notify(notifier.catalog)
             notifier.notify_if_outdated(names)
 
     def _on_publish(self, before: Table, now: Table) -> None:
@@ -157,6 +169,13 @@ class Secondaries(Component):
             return
         old, new = before.snapshot, now.snapshot
         changed = list(_changed(old, new))
+        edited = [zone for zone in changed if _has_other_records(old, new, zone)]
+        for tracked in self._tracked.values():
+            if tracked.notifier is not None:
+                tracked.changed.update(edited)
+            if tracked.evidence.higher or tracked.evidence.ahead:
+                for zone in changed_zones(old.zones, new.zones):
+                    tracked.evidence.forget(zone)
         # Zones with MX hosts are urgent; the other zones may be very many.
         news = [zone for zone in changed if zone not in packed_zones(new.zones)]
         for notifier in notifiers:
@@ -187,10 +206,21 @@ class Secondaries(Component):
                 self._note_held(apex, _serial(zone))
 
     def _on_other(self, place: Endpoint, zone: Name, serial: int) -> None:
-        """Raise our serial past a secondary's, because that secondary would ignore our changes."""
-        own, now = own_zones(self._publisher.table.snapshot.zones).get(zone), time.monotonic()
+        """Raise our serial past a secondary's, unless the secondary may have later data."""
+        snapshot, tracked = self._publisher.table.snapshot, self._tracked[place]
+        own, now = own_zones(snapshot.zones).get(zone), time.monotonic()
+        has_changed = zone in tracked.changed
+        tracked.changed.discard(zone)
         if own is not None and _serial(own) == serial:
-            self._versions.note_held(place.address, zone, serial)
+            if own.contents.hosts or has_changed or not _is_hosted(snapshot, zone):
+                self._versions.note_held(place.address, zone, serial)
+            return
+        if snapshot.listing is not None and snapshot.listing.catalog.name == zone:
+            tracked.evidence.catalog_serial = serial
+            if not self.watch.may_overtake(zone):
+                return
+        elif _is_hosted(snapshot, zone) and not has_changed and not self.watch.may_overtake(zone):
+            tracked.evidence.higher[zone] = serial
             return
         # Rate limit, in case a secondary always reports a newer serial.
         if now - self._stepped.get(zone, -_STEP_SECONDS) < _STEP_SECONDS:
@@ -225,11 +255,20 @@ class Secondaries(Component):
             for tracked in self._tracked.values()
             if address in tracked.secondary.network and tracked.secondary.key in (None, report.key)
         ]
+        listing = self._publisher.table.snapshot.listing
+        # A reply with only the SOA says that the secondary has our serial, or a later one.
+        is_catalog = listing is not None and listing.catalog.name == report.zone
+        is_catalog &= report.kind != "soa"
+        if is_catalog:
+            self.watch.note_catalog_transfer()
         for tracked in candidates:
             tracked.last = LastTransfer(unix_now, report.zone, report.serial)
+            tracked.evidence.took_catalog |= is_catalog
             # Credit the transfer to a secondary only if no other secondary shares its address.
             if len(candidates) == 1:
+                tracked.changed.discard(report.zone)
                 if tracked.notifier is not None:
+                    tracked.evidence.has_progressed |= report.zone in tracked.notifier.missing
                     tracked.notifier.note_transfer(report.zone, report.serial)
                 if report.zone not in self._publisher.table.snapshot.domains:
                     tracked.serials[report.zone] = report.serial
@@ -273,6 +312,7 @@ class Secondaries(Component):
             notifier.last,
             tracked.last,
             notifier.late,
+            ahead=len(tracked.evidence.ahead),
             refuses=not notifier.is_open
             and tracked.last is None
             and notifier.last is not None
@@ -280,10 +320,19 @@ class Secondaries(Component):
         )
 
 
-def _own(snapshot: Snapshot) -> Iterator[Name]:
-    if snapshot.listing is not None:
-        yield snapshot.listing.catalog.name
-    yield from snapshot.zones
+def _is_hosted(snapshot: Snapshot, name: Name) -> bool:
+    if name in packed_zones(snapshot.zones):
+        return True
+    zone = snapshot.zones.get(name)
+    return zone is not None and isinstance(zone.contents.rrsets, PackedSets)
+
+
+def _has_other_records(old: Snapshot, new: Snapshot, name: Name) -> bool:
+    """Return whether a hosted zone with a new serial has changed in more than its signatures."""
+    if name in packed_zones(new.zones):
+        return True
+    now, before = version_of(new, name), version_of(old, name)
+    return _is_hosted(new, name) and (not now or not before or now.digest != before.digest)
 
 
 def _changed(old: Snapshot, new: Snapshot) -> Iterator[Name]:

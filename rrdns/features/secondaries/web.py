@@ -7,17 +7,21 @@ from html import escape
 from rrdns.features.secondaries.model import SecondaryState
 from rrdns.model.endpoints import Endpoint
 from rrdns.model.names import to_text
+from rrdns.web.concerns import Concern
 from rrdns.web.documents import SecondaryEntry
 from rrdns.web.feature_status import FeatureMetric, FeatureStatus
 from rrdns.web.html_table import html_table, state_html
 from rrdns.web.words import last_notify, last_transfer, standing
 
 
-def status(states: Sequence[SecondaryState]) -> FeatureStatus:
+def status(states: Sequence[SecondaryState], concerns: Sequence[Concern] = ()) -> FeatureStatus:
     """Return the status of the secondaries that are listed by address, not as a network."""
     entries = list(_entries(states))
     return FeatureStatus(
-        {"secondaries": entries}, metrics=metrics(states), html=partial(_table, entries)
+        {"secondaries": entries},
+        concerns=concerns,
+        metrics=metrics(states),
+        html=partial(_table, entries),
     )
 
 
@@ -28,6 +32,7 @@ def _entries(states: Sequence[SecondaryState]) -> Iterator[SecondaryEntry]:
             "address": state.address,
             "port": state.port,
             "behind": state.behind,
+            "ahead": state.ahead,
             "late": state.late,
             "refuses": state.refuses,
             "last_notify": None if notify is None else {"at": notify.at, "result": notify.result},
@@ -49,7 +54,8 @@ def _table(entries: Sequence[SecondaryEntry], now: float) -> Iterator[str]:
         (
             escape(str(Endpoint(entry["address"], entry["port"]))),
             state_html(
-                "down" if entry["behind"] or entry.get("refuses") else "up", standing(entry)
+                "down" if entry["behind"] or entry.get("ahead") or entry.get("refuses") else "up",
+                standing(entry),
             ),
             escape(last_transfer(entry, now)),
             escape(last_notify(entry, now)),

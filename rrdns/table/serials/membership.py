@@ -70,10 +70,9 @@ def membership(served: Snapshot, config: Config, gone: Lasts) -> Membership:
             earlier = gone.get(name, others)
             if earlier is not None:
                 lasts[name] = earlier
-    # A name can be both a zone and a listed domain only if a primary's catalog supplies the zone.
-    may_be_both = any(feed.catalog is not None for feed in config.intake.feeds)
     for name, before, now in differences(old, new):
-        if name in zones or (may_be_both and name in config.zones):
+        # A zone hides a listed domain of the same name.
+        if name in zones or name in config.zones:
             continue
         if now is None:
             went[name] = _last(served, name, served.domains[name].contents)

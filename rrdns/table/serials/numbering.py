@@ -158,11 +158,11 @@ def restored(
     serial, lower_bound = saved.serial, max(saved.lower_bound, lower_bound_of(new))
     if new.is_partial:
         return with_serial(new, serial)
-    # A serial from the hosted zone's own source is the same on all servers, so it stays valid even
-    # if the saved state may be out of date.
-    is_owners = isinstance(new.rrsets, PackedSets) and new.soa.serial == serial
+    # An unchanged hosted zone keeps its serial even in doubt: the zone may be as old as the saved
+    # state, and a new serial would replace a later version on the secondaries.
+    is_hosted = isinstance(new.rrsets, PackedSets)
     is_raised = new.soa.is_serial_given and is_newer(new.soa.serial, serial)
-    if digest(new) != saved.contents or is_raised or (in_doubt and not is_owners):
+    if digest(new) != saved.contents or is_raised or (in_doubt and not is_hosted):
         return changed(new, serial, unix_now, lower_bound)
     return with_serial(new, serial, lower_bound)
 

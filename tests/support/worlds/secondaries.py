@@ -71,7 +71,7 @@ def ask(
     packet = message.to_wire()
     query = scan(packet)
     assert query is not None
-    assert concerns(query, snapshot)
+    assert concerns(query, snapshot, ipaddress.ip_address(client).packed)
     transport = Transport.TCP if tcp else Transport.UDP
     asker = Asker(transport, ipaddress.ip_address(client).packed)
     found = answer(

@@ -219,3 +219,16 @@ def test_other_profiles_of_the_same_names() -> None:
     assert found[ONE] is found[THREE] is other
     assert TWO not in found
     assert DomainMap.of({ONE: PROFILES[0]}).with_profiles({"x": other})[ONE] is PROFILES[0]
+
+
+def test_the_same_profiles_again_touch_only_the_domains_changed_since() -> None:
+    names = [b"\x05%05d\x04test\x00" % number for number in range(20_000)]
+    first, second = (Profile("default", PROFILES[0].contents) for _ in range(2))
+    domains = DomainMap.of(dict.fromkeys(names, PROFILES[0]))
+    domains = domains.changed(dict.fromkeys(names[:500], PROFILES[0]))
+    domains = domains.with_profiles({"default": first})
+    added = domains.changed({ONE: PROFILES[0]}).with_profiles({"default": first})
+    assert added[ONE] is added[names[0]] is first
+    parts = zip(newer_domains(domains).parts, newer_domains(added).parts, strict=True)
+    assert sum(old is not new for old, new in parts) == 1
+    assert added.with_profiles({"default": second})[names[0]] is second

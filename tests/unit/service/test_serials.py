@@ -14,6 +14,7 @@ from support.worlds.tables import CONFIGURATION
 
 from rrdns.config.files.loader import load
 from rrdns.features.dnssec.key_directory import KeyFileError
+from rrdns.features.secondaries.catalog_changes import is_provisional
 from rrdns.model.assessment import Assessment
 from rrdns.model.index import targets_of
 from rrdns.model.names import from_text
@@ -170,13 +171,15 @@ async def test_serials_are_always_newer_whatever_the_clock_says(clock: Clock, pa
     assert all(is_newer(now, before) for before, now in pairwise(served))
 
 
-async def test_without_the_state_directory_everything_is_new(clock: Clock, path: Path) -> None:
+async def test_without_saved_serials_all_but_the_catalog_is_new(clock: Clock, path: Path) -> None:
     async with running(path):
         pass
     (path.parent / "state/serials.json").unlink()
     clock.now += 100
     async with running(path) as server:
-        assert server.serials() == (clock.now,) * 4
+        *others, catalog = server.serials()
+        assert others == [clock.now] * 3
+        assert is_provisional(catalog, int(clock.now))
 
 
 async def test_a_restart_keeps_the_serials_of_unchanged_zones(clock: Clock, path: Path) -> None:
@@ -233,7 +236,10 @@ async def test_a_restored_backup_serves_newer_serials(clock: Clock, path: Path) 
     shutil.copytree(path.parent / "backup", state)
     clock.now += 100
     async with running(path) as server:
-        assert all(is_newer(*pair) for pair in zip(server.serials(), last, strict=True))
+        *others, catalog = zip(server.serials(), last, strict=True)
+        assert all(is_newer(*pair) for pair in others)
+        # The secondaries may have a later catalog, with domains that the backup lacks.
+        assert catalog[0] == catalog[1]
 
 
 async def test_without_transfers_addresses_do_not_count(clock: Clock, path: Path) -> None:

@@ -310,3 +310,20 @@ async def test_only_outdated_zones_are_notified_after_a_start(
         assert notifier.behind == 0
         await until(lambda: len(secondary.asked) >= len(ZONES), "all questions")
         await until(lambda: secondary.notified == [("zone5.test.", 7)], "the one that it lacks")
+
+
+@pytest.mark.parametrize("rcode", [dns.rcode.NOERROR, dns.rcode.NOTAUTH])
+async def test_a_missing_zone_counts_if_the_secondary_uses_the_catalog(
+    rcode: dns.rcode.Rcode,
+) -> None:
+    async with stage(says(rcode), held={"zone0.test.": 7}) as (secondary, notifier):
+        notifier.catalog = ZONES[0]
+        notifier.notify(ZONES[0])
+        await until(lambda: not notifier.behind, "the catalog")
+        notifier.notify_if_outdated(ZONES[1:3])
+        await until(lambda: not notifier._open, "the answers")
+        assert notifier.behind == (2 if rcode == dns.rcode.NOERROR else 0)
+        secondary.held["zone1.test."] = 7
+        notifier.note_transfer(ZONES[2], 7)
+        notifier.notify_if_outdated(ZONES[1:2])
+        await until(lambda: not notifier.behind, "both zones")

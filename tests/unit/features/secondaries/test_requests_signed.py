@@ -10,8 +10,8 @@ from support.worlds.signing import signed
 from rrdns.dns.options import Asker, Transport
 from rrdns.dns.query import scan
 from rrdns.dns.responder import respond_to
-from rrdns.features.secondaries.model import TsigKey
-from rrdns.features.secondaries.requests import Report
+from rrdns.features.secondaries.model import Secondary, TsigKey
+from rrdns.features.secondaries.requests import Report, concerns
 
 
 def test_a_secondary_sees_the_newest_signatures_of_a_domain() -> None:
@@ -38,3 +38,13 @@ def test_a_zone_whose_key_is_gone_is_not_transferred() -> None:
     found, messages = ask(replace(world(), withheld=frozenset({APEX})), axfr())
     assert rcode(messages) == "SERVFAIL"
     assert found.report == Report("axfr", "withheld", APEX, key=FLEET)
+
+
+def test_a_secondary_without_a_key_sees_the_newest_signatures_too() -> None:
+    snapshot = signed(world(Secondary(ipaddress.ip_network(ADDRESS))))
+    transferred = ask(snapshot, axfr("customer.test"), None)[1][0].answer
+    question = dns.message.make_query("customer.test", "SOA", want_dnssec=True)
+    soa, signature = ask(snapshot, question, None)[1][0].answer
+    assert soa == transferred[0]
+    assert signature[0].type_covered == soa.rdtype
+    assert not concerns(scan(question.to_wire()), snapshot, bytes([192, 0, 2, 9]))

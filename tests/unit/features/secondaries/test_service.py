@@ -13,8 +13,15 @@ from rrdns.features.secondaries.service import Secondaries, _changed, _changed_d
 from rrdns.model.domains import DomainMap
 from rrdns.model.names import from_text
 from rrdns.service.publisher import Publisher
+from rrdns.service.serials import ZoneSerials
+from rrdns.store.serials import Serials
 
 OURS = from_text("example.com.")
+
+
+def secondaries_of(entry: str) -> Secondaries:
+    publisher = Publisher(configure(CONFIGURATION + entry))
+    return Secondaries(publisher, ZoneSerials(publisher, Serials()))
 
 
 def test_a_zone_is_notified_when_its_serial_is_another() -> None:
@@ -40,7 +47,7 @@ def test_domains_are_notified_when_they_are_new_or_their_profile_changed() -> No
 
 async def test_an_soa_query_is_not_a_transfer() -> None:
     entry = "transfers: {secondaries: [{address: 127.0.0.1, notify: false}]}\n"
-    secondaries = Secondaries(Publisher(configure(CONFIGURATION + entry)))
+    secondaries = secondaries_of(entry)
     taken = []
     async with AsyncExitStack() as stack:
         await secondaries.start(stack)
@@ -71,7 +78,7 @@ async def test_one_that_has_no_zone_is_not_up_to_date() -> None:
     transport, _ = await loop.create_datagram_endpoint(_Refusing, ("127.0.0.1", 0))
     port = transport.get_extra_info("sockname")[1]
     entry = f"transfers: {{secondaries: [{{address: 127.0.0.1, port: {port}}}]}}\n"
-    secondaries = Secondaries(Publisher(configure(CONFIGURATION + entry)))
+    secondaries = secondaries_of(entry)
     async with AsyncExitStack() as stack:
         stack.callback(transport.close)
         await secondaries.start(stack)
@@ -84,7 +91,9 @@ async def test_one_that_has_no_zone_is_not_up_to_date() -> None:
 async def test_hosts_are_fetched_from_here_once_another_server_is_dead() -> None:
     entry = "transfers: {secondaries: [{address: 127.0.0.1, port: 1}]}\n"
     publisher, renewed = Publisher(configure(CONFIGURATION + entry)), []
-    secondaries = Secondaries(publisher, lambda *pair: bool(renewed.append(pair)))
+    serials = ZoneSerials(publisher, Serials())
+    serials.note_held = lambda *pair: bool(renewed.append(pair))
+    secondaries = Secondaries(publisher, serials)
     async with AsyncExitStack() as stack:
         await secondaries.start(stack)
         secondaries.take_over()

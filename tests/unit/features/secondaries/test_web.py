@@ -22,6 +22,7 @@ def test_the_status_has_an_entry_for_each() -> None:
         "address": "2001:db8::1",
         "port": 53,
         "behind": 2,
+        "ahead": 0,
         "late": 0,
         "refuses": False,
         "last_notify": None,
@@ -29,6 +30,11 @@ def test_the_status_has_an_entry_for_each() -> None:
     }
     assert current["last_notify"] == {"at": 90.0, "result": "ok"}
     assert current["last_transfer"] == {"at": 95.0, "zone": "a.test.", "serial": 7}
+
+
+def test_a_secondary_with_another_version_is_not_up_to_date() -> None:
+    page = "".join(status((SecondaryState("192.0.2.1", 53, 0, ahead=1),)).html(100))
+    assert '<span class="state down">ahead in 1 zone</span>' in page
 
 
 def test_the_page_has_a_table_only_with_secondaries() -> None:

@@ -57,7 +57,8 @@ def test_a_start_continues_the_served_serials() -> None:
     result = continued(config, zones, profiles, NOTHING, NOW, in_doubt=False)
     assert serials(result) == [100, 9, 200]
     copied = continued(config, zones, profiles, NOTHING, NOW, in_doubt=True)
-    assert serials(copied) == [NOW, NOW, NOW]
+    # A backup's hosted zone must not replace a later version on the secondaries.
+    assert serials(copied) == [NOW, 9, NOW]
     moved = Membership(zones={SHOP: 300, OWN: 50}, profiles={"default": 300})
     assert serials(continued(config, zones, profiles, moved, NOW, in_doubt=False)) == [
         100,

@@ -1,0 +1,44 @@
+"""The version of a catalog or hosted zone, as one rrdns server reports it to another.
+
+Serials cannot tell whether two servers have the same data. So a server asks its peers for a record
+of a private type at the zone's apex, and signs the query with a secondary's TSIG key.
+"""
+
+import struct
+from typing import Final
+
+from rrdns.features.secondaries.model import Version
+from rrdns.model.names import Name
+from rrdns.model.packed_zones import PackedSets
+from rrdns.model.snapshot import Snapshot
+from rrdns.table.serials.numbering import digest
+
+# From the range for private use (RFC 6895, section 3.1).
+VERSION_TYPE: Final = 65300
+_NUMBERS = struct.Struct("!2I")
+_DIGEST_BYTES = 16
+
+
+def version_of(snapshot: Snapshot, name: Name) -> Version | None:
+    """Return our version of the catalog or of a complete hosted zone; None for any other name."""
+    listing = snapshot.listing
+    if listing is not None and listing.catalog.name == name:
+        fingerprint = listing.fingerprint.to_bytes(_DIGEST_BYTES, "big")
+        return Version(listing.serial, listing.members, fingerprint)
+    zone = snapshot.zones.get(name)
+    if zone is None or zone.contents.is_partial or not isinstance(zone.contents.rrsets, PackedSets):
+        return None
+    return Version(zone.contents.soa.serial, 0, bytes.fromhex(digest(zone.contents)))
+
+
+def rdata_of(version: Version) -> bytes:
+    """Return the RDATA: serial, number of members, digest."""
+    return _NUMBERS.pack(version.serial, version.members) + version.digest
+
+
+def read_version(rdata: bytes) -> Version | None:
+    """Parse the result of `rdata_of`; None if it is malformed."""
+    if len(rdata) != _NUMBERS.size + _DIGEST_BYTES:
+        return None
+    serial, members = _NUMBERS.unpack_from(rdata)
+    return Version(serial, members, rdata[_NUMBERS.size :])

@@ -1,0 +1,225 @@
+"""Checks regularly that the secondaries serve this server's data, and repairs what it safely can.
+
+A secondary with several primaries takes the highest serial, wherever it comes from. So this server
+must neither put old data above newer data, nor take a higher serial as proof that all is well.
+"""
+
+import asyncio
+import logging
+import random
+import time
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import suppress
+from dataclasses import dataclass, field, replace
+from itertools import islice
+
+from rrdns.features.peers.model import PEERS
+from rrdns.features.peers.sampling import some_domains, some_names
+from rrdns.features.secondaries.catalog_changes import is_provisional
+from rrdns.features.secondaries.catalog_watch import CatalogWatch
+from rrdns.features.secondaries.notifier import Notifier
+from rrdns.features.secondaries.peer_queries import ask_peers
+from rrdns.features.secondaries.peer_versions import version_of
+from rrdns.model.domains import DomainMap
+from rrdns.model.endpoints import Endpoint
+from rrdns.model.names import Name, to_text
+from rrdns.model.serials import is_newer, newest
+from rrdns.model.snapshot import Snapshot
+from rrdns.model.zone_map import own_zones, packed_zones
+from rrdns.service.publisher import Publisher
+from rrdns.service.serials import ZoneSerials
+from rrdns.web.concerns import Concern, Level
+
+_log = logging.getLogger("rrdns")
+
+ROUND_SECONDS = 5.0
+# Each round draws this many times from the domains, and from the hosted zones.
+_DRAWS = 10
+_COMPARED_PER_ROUND = 200
+
+
+@dataclass(slots=True)
+class Evidence:
+    """What is known about one secondary.
+
+    - `took_catalog`: it has transferred the catalog from here, so it had no later one.
+    - `has_progressed`: it has transferred a zone that it lacked since the last round.
+    - `higher`: its serials that are above ours, for hosted zones that are yet to be compared.
+    - `ahead`: the same, for those of which it may have other data.
+    """
+
+    took_catalog: bool = False
+    has_progressed: bool = False
+    catalog_serial: int | None = None
+    higher: dict[Name, int] = field(default_factory=dict)
+    ahead: dict[Name, int] = field(default_factory=dict)
+
+    def forget(self, zone: Name) -> None:
+        """Drop what is known about a hosted zone."""
+        self.higher.pop(zone, None)
+        self.ahead.pop(zone, None)
+
+
+Watched = Mapping[Endpoint, tuple[Notifier | None, Evidence]]
+
+
+class Watch:
+    """Runs the checks; `watched` returns the secondaries that are listed by address."""
+
+    def __init__(
+        self, publisher: Publisher, serials: ZoneSerials, watched: Callable[[], Watched]
+    ) -> None:
+        self.catalog = CatalogWatch(has_own_history=serials.has_own_history)
+        self._publisher = publisher
+        self._serials = serials
+        self._watched = watched
+        self._sample: set[Name] = set()
+        self._is_taken = False
+        self._wakeup = asyncio.Event()
+
+    async def run(self) -> None:
+        """Check every few seconds, until cancelled."""
+        while True:
+            self._wakeup.clear()
+            try:
+                await self._check_catalog()
+                await self._compare_hosted_zones()
+                self._query_sample()
+            except Exception:
+                _log.exception("event=listener_failed")
+            with suppress(TimeoutError):
+                async with asyncio.timeout(ROUND_SECONDS):
+                    await self._wakeup.wait()
+
+    def note_catalog_transfer(self) -> None:
+        """Record that some secondary has transferred the catalog from here."""
+        self._is_taken = True
+        if not self._serials.are_lists_current or self._is_provisional():
+            self._wakeup.set()
+
+    def may_overtake(self, zone: Name) -> bool:
+        """Return whether a secondary's higher serial is known not to stand for later data."""
+        config, listing = self._publisher.config, self._publisher.table.snapshot.listing
+        if listing is not None and listing.catalog.name == zone:
+            is_current = self._serials.are_lists_current and not config.unloaded
+            return is_current and not self._is_provisional()
+        # A server without peers that has lost its state may have served that serial itself.
+        return not PEERS.of(config).servers and not self._serials.has_own_history
+
+    async def accept(self, text: str) -> bool:
+        """Make the secondaries take our catalog or hosted zone; False if `text` names neither."""
+        wanted = f"{text.lower().removesuffix('.')}."
+        listing = self._publisher.table.snapshot.listing
+        if listing is not None and to_text(listing.catalog.name) == wanted:
+            self.catalog.confirm()
+            await self._republish_catalog()
+            return True
+        for _, evidence in self._watched().values():
+            for zone, serial in (evidence.higher | evidence.ahead).items():
+                if to_text(zone) == wanted:
+                    self._serials.overtake(zone, serial)
+                    await self._publisher.revise(replace)
+                    return True
+        return False
+
+    def concerns(self) -> Iterator[Concern]:
+        """Yield what the operator must do."""
+        watched, listing = self._watched(), self._publisher.table.snapshot.listing
+        if listing is not None:
+            missing = {place: each.missing for place, (each, _) in watched.items() if each}
+            now = time.monotonic()
+            yield from self.catalog.concerns(self._publisher.config, listing, missing, now)
+        for place, (_, evidence) in watched.items():
+            for zone in islice(evidence.ahead, 1):
+                name = to_text(zone).removesuffix(".")
+                text = (
+                    f"the secondary {place} has a version of {name} with a higher serial: update"
+                    f" this server's copy, or run `rrdns domain accept {name}` if it is right"
+                )
+                yield Concern(Level.WARNING, text)
+
+    def _is_provisional(self) -> bool:
+        listing = self._publisher.table.snapshot.listing
+        return listing is not None and is_provisional(listing.serial, int(time.time()))
+
+    async def _check_catalog(self) -> None:
+        listing = self._publisher.table.snapshot.listing
+        if listing is None:
+            return
+        peers = await ask_peers(self._publisher.config, listing.catalog.name)
+        ours = version_of(self._publisher.table.snapshot, listing.catalog.name)
+        if ours is None:
+            return
+        config, watched, now = self._publisher.config, self._watched(), time.monotonic()
+        self.catalog.note_peers(ours, peers, now)
+        is_source = self._is_taken and all(
+            evidence.took_catalog or notifier is None or notifier.uses_catalog is False
+            for notifier, evidence in watched.values()
+        )
+        if is_source:
+            self.catalog.confirm()
+        is_current = self._serials.are_lists_current = self.catalog.is_current(config)
+        lost = {
+            place: len(self._sample & notifier.missing)
+            for place, (notifier, evidence) in watched.items()
+            if notifier is not None and notifier.missing and not evidence.has_progressed
+        }
+        self.catalog.note_lacking(lost, now)
+        for _, evidence in watched.values():
+            evidence.has_progressed = False
+        # Leave the provisional serials, so that no later new server can exceed ours.
+        is_first = is_source and is_current and not config.unloaded and self._is_provisional()
+        if is_first or self.catalog.needs_repair(config, lost, len(self._sample), now):
+            await self._republish_catalog()
+
+    async def _republish_catalog(self) -> None:
+        listing = self._publisher.table.snapshot.listing
+        if listing is not None:
+            seen = (evidence.catalog_serial for _, evidence in self._watched().values())
+            held = newest(serial for serial in seen if serial is not None)
+            self._serials.overtake(listing.catalog.name, held or listing.serial)
+            await self._publisher.revise(replace)
+
+    async def _compare_hosted_zones(self) -> None:
+        """Find out from the peers whether higher serials of hosted zones stand for other data."""
+        deadline, needs_revision = time.monotonic() + ROUND_SECONDS, False
+        for _, evidence in self._watched().values():
+            for zone, serial in list(islice(evidence.higher.items(), _COMPARED_PER_ROUND)):
+                peers = (await ask_peers(self._publisher.config, zone)).values()
+                ours = version_of(self._publisher.table.snapshot, zone)
+                evidence.forget(zone)
+                if ours is None or not is_newer(serial, ours.serial):
+                    continue
+                same = [each for each in peers if each is not None and each.digest == ours.digest]
+                if any(each.serial == serial for each in same):
+                    continue
+                if same and len(same) == len(peers):
+                    self._serials.overtake(zone, serial)
+                    needs_revision = True
+                else:
+                    evidence.ahead[zone] = serial
+                if time.monotonic() > deadline:
+                    break
+        if needs_revision:
+            await self._publisher.revise(replace)
+
+    def _query_sample(self) -> None:
+        """Ask each secondary for some random zones, and again for those that it lacks."""
+        self._sample = _sample(self._publisher.table.snapshot)
+        for notifier, _ in self._watched().values():
+            if notifier is not None and notifier.is_open and notifier.is_idle:
+                notifier.notify_if_outdated([*self._sample, *notifier.missing - self._sample])
+
+
+def _sample(snapshot: Snapshot) -> set[Name]:
+    draws = [random.random() for _ in range(_DRAWS)]  # noqa: S311
+    return {
+        *some_domains(DomainMap.of(snapshot.domains), draws),
+        *some_names(packed_zones(snapshot.zones), draws),
+        *_some_own(snapshot),
+    }
+
+
+def _some_own(snapshot: Snapshot) -> list[Name]:
+    zones = list(own_zones(snapshot.zones))
+    return random.sample(zones, min(len(zones), 2))

@@ -1,0 +1,36 @@
+"""Tests the versions of the catalog and of hosted zones that peers ask each other for."""
+
+import dns.message
+from support.worlds.secondaries import APEX, OTHER, ask, world
+from support.worlds.tables import CONFIGURATION, configure
+
+from rrdns.features.secondaries.model import Version
+from rrdns.features.secondaries.peer_versions import VERSION_TYPE, read_version, version_of
+from rrdns.model.names import from_text
+from rrdns.selection.snapshot import make_snapshot
+
+ZONE = "@ 60 SOA ns.panel.test. root {} 7200 900 1209600 300\n@ 60 NS ns.panel.test.\nwww 60 A {}\n"
+
+
+def hosted(serial: int, address: str) -> Version | None:
+    text = CONFIGURATION.replace("\ndomains:\n", "\ndomains:\n  - {zone_files: '*.zone'}\n")
+    config = configure(text, {"shop.test.zone": ZONE.format(serial, address)})
+    return version_of(make_snapshot(config, {}), from_text("shop.test"))
+
+
+def test_the_digest_of_a_hosted_zone_ignores_its_serial() -> None:
+    assert hosted(7, "192.0.2.1").serial == 7
+    assert hosted(7, "192.0.2.1").digest == hosted(8, "192.0.2.1").digest
+    assert hosted(7, "192.0.2.1").digest != hosted(7, "192.0.2.2").digest
+    assert version_of(world(), APEX) is None
+
+
+def test_only_a_secondarys_key_gets_the_version() -> None:
+    def answer(name: str, **more: object) -> list[object]:
+        return ask(world(), dns.message.make_query(name, VERSION_TYPE), **more)[1][0].answer
+
+    (rrset,) = answer("catalog.example.com", client="192.0.2.9")
+    assert read_version(rrset[0].data) == Version(9, 0, bytes(16))
+    assert read_version(rrset[0].data[:-1]) is None
+    assert not answer("catalog.example.com", key=OTHER)
+    assert not answer("example.com")
