@@ -32,6 +32,8 @@ class CatalogWatch:
     def __init__(self, *, has_own_history: bool) -> None:
         self._has_own_history = has_own_history
         self._is_confirmed = False
+        # Our catalog may have changes that its low serial has kept from the secondaries.
+        self._has_unpublished = False
         self._peers: PeerVersions = {}
         self._ours = Version(0, 0, b"")
         self._larger_since: float | None = None
@@ -42,8 +44,12 @@ class CatalogWatch:
 
     def note_peers(self, ours: Version, peers: PeerVersions, now: float) -> None:
         """Record our catalog and the peers' ones. It is confirmed if no peer has more members."""
+        if not self._ours.digest:
+            self._has_unpublished = not peers and not self._has_own_history
+        elif ours.digest != self._ours.digest and not self._is_confirmed:
+            self._has_unpublished = True
         self._ours, self._peers = ours, peers
-        if self._larger():
+        if self.is_outnumbered:
             self._is_confirmed = False
             self._larger_since = now if self._larger_since is None else self._larger_since
             return
@@ -53,13 +59,22 @@ class CatalogWatch:
         else:
             self._is_confirmed |= self._has_own_history and self._is_established()
 
+    @property
+    def is_outnumbered(self) -> bool:
+        """Whether a peer's catalog has more members than ours."""
+        return bool(self._larger())
+
+    def note_complete(self) -> None:
+        """Record that the secondaries were checked, and lack no zone."""
+        self._has_unpublished = False
+
     def confirm(self) -> None:
         """Record that the operator has accepted our catalog, or that all secondaries took it."""
         self._is_confirmed = True
 
     def is_current(self, config: Config) -> bool:
         """Return whether changes of our catalog may replace the catalogs of other servers."""
-        return not self._larger() and (self._is_confirmed or not may_miss_changes(config))
+        return not self.is_outnumbered and (self._is_confirmed or not may_miss_changes(config))
 
     def note_lacking(self, secondaries: Collection[Endpoint], now: float) -> None:
         """Record the secondaries that lack zones, and have made no progress since the last call."""
@@ -84,14 +99,13 @@ class CatalogWatch:
         if most is None or config.unloaded or now < self._repair_at:
             return False
         ours, peers = self._ours, self._peers.values()
-        if peers:
-            is_sure = all(each is not None and each.digest == ours.digest for each in peers)
-        else:
-            is_sure = self.is_current(config) and not self._has_own_history
         is_disputed = any(
             each is not None and each.digest != ours.digest and each.members >= ours.members
             for each in peers
         )
+        is_agreed = bool(peers) and all(each and each.digest == ours.digest for each in peers)
+        has_news = self._has_unpublished and self.is_current(config) and all(peers)
+        is_sure = is_agreed or (has_news and not is_disputed)
         is_emptied = most >= _MIN_LOST and 2 * most > sampled and not is_disputed
         if not is_sure and not (is_emptied and (self._is_established() or self.is_current(config))):
             return False

@@ -217,9 +217,13 @@ class Secondaries(Component):
             return
         if snapshot.listing is not None and snapshot.listing.catalog.name == zone:
             tracked.evidence.catalog_serial = serial
-            if not self.watch.may_overtake(zone):
+            if not self.watch.may_overtake(zone, tracked.evidence):
                 return
-        elif _is_hosted(snapshot, zone) and not has_changed and not self.watch.may_overtake(zone):
+        elif (
+            _is_hosted(snapshot, zone)
+            and not has_changed
+            and not self.watch.may_overtake(zone, tracked.evidence)
+        ):
             tracked.evidence.higher[zone] = serial
             return
         # Rate limit, in case a secondary always reports a newer serial.

@@ -44,12 +44,15 @@ class Evidence:
 
     - `took_catalog`: it has transferred the catalog from here, so it had no later one.
     - `has_progressed`: it has transferred a zone that it lacked since the last round.
+    - `is_sampled`: the check of all zones after the start is over, and sampling has begun.
+    - `catalog_serial`: the last serial that it reported for the catalog.
     - `higher`: its serials that are above ours, for hosted zones that are yet to be compared.
     - `ahead`: the same, for those of which it may have other data.
     """
 
     took_catalog: bool = False
     has_progressed: bool = False
+    is_sampled: bool = False
     catalog_serial: int | None = None
     higher: dict[Name, int] = field(default_factory=dict)
     ahead: dict[Name, int] = field(default_factory=dict)
@@ -97,14 +100,15 @@ class Watch:
         if not self._serials.are_lists_current or self._is_provisional():
             self._wakeup.set()
 
-    def may_overtake(self, zone: Name) -> bool:
+    def may_overtake(self, zone: Name, evidence: Evidence) -> bool:
         """Return whether a secondary's higher serial is known not to stand for later data."""
         config, listing = self._publisher.config, self._publisher.table.snapshot.listing
         if listing is not None and listing.catalog.name == zone:
             is_current = self._serials.are_lists_current and not config.unloaded
             return is_current and not self._is_provisional()
         # A server without peers that has lost its state may have served that serial itself.
-        return not PEERS.of(config).servers and not self._serials.has_own_history
+        is_alone = not PEERS.of(config).servers
+        return is_alone and not self._serials.has_own_history and not evidence.is_sampled
 
     async def accept(self, text: str) -> bool:
         """Make the secondaries take our catalog or hosted zone; False if `text` names neither."""
@@ -151,7 +155,16 @@ class Watch:
         if ours is None:
             return
         config, watched, now = self._publisher.config, self._watched(), time.monotonic()
+        if all(
+            each is None or (it.is_sampled and not each.behind) for each, it in watched.values()
+        ):
+            self.catalog.note_complete()
         self.catalog.note_peers(ours, peers, now)
+        if self.catalog.is_outnumbered:
+            # Earlier transfers prove nothing any more, even if that peer falls silent.
+            self._is_taken = False
+            for _, evidence in watched.values():
+                evidence.took_catalog = False
         is_source = self._is_taken and all(
             evidence.took_catalog or notifier is None or notifier.uses_catalog is False
             for notifier, evidence in watched.values()
@@ -206,8 +219,9 @@ class Watch:
     def _query_sample(self) -> None:
         """Ask each secondary for some random zones, and again for those that it lacks."""
         self._sample = _sample(self._publisher.table.snapshot)
-        for notifier, _ in self._watched().values():
+        for notifier, evidence in self._watched().values():
             if notifier is not None and notifier.is_open and notifier.is_idle:
+                evidence.is_sampled = True
                 notifier.notify_if_outdated([*self._sample, *notifier.missing - self._sample])
 
 

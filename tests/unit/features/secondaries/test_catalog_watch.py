@@ -83,3 +83,14 @@ def test_each_wait_names_its_way_out() -> None:
     assert "`rrdns domain accept catalog.example.com`" in lacking.text
     (unloaded,) = watch_of(OURS).concerns(UNLOADED, listing(), missing, 0)
     assert "until sql has loaded" in unloaded.text
+
+
+def test_an_addition_made_in_doubt_is_published_once_the_peer_is_back() -> None:
+    watch, grown = watch_of(replace(SMALLER, serial=OURS.serial), None), OURS
+    watch.note_peers(grown, {PEER: None}, 0)
+    assert not watch.needs_repair(API, {SECONDARY: 1}, 10, GRACE_SECONDS)
+    watch.note_peers(grown, {PEER: SMALLER}, 0)
+    assert watch.needs_repair(API, {SECONDARY: 1}, 10, GRACE_SECONDS)
+    # After that, a missing zone may be one that the peer has removed.
+    watch.note_complete()
+    assert not watch.needs_repair(API, {SECONDARY: 1}, 10, 1000)
