@@ -77,6 +77,7 @@ class Notifier:
         self._zones: dict[int, Name] = {}
         self._changed: deque[Name] = deque()
         self._unsure: deque[Name] = deque()
+        self._probed: Name | None = None
         self._pump: asyncio.TimerHandle | None = None
         self._width = NotifyWindow()
         self.is_open = False
@@ -129,8 +130,15 @@ class Notifier:
 
     def notify_if_outdated(self, zones: Sequence[Name]) -> None:
         """Queue zones for a low-priority serial query; outdated ones then get a NOTIFY."""
+        self._probed = None
         self._unsure.extend(zones)
         self._start_pump()
+
+    def probe(self, zone: Name) -> None:
+        """Find out whether the secondary answers queries; a refusal leads to no NOTIFY."""
+        if zone not in self._open:
+            self._probed = zone
+            self._query_serial(zone)
 
     def note_transfer(self, zone: Name, serial: int) -> None:
         """Record a transfer to the secondary, and stop notifying if `serial` is current."""
@@ -226,8 +234,8 @@ class Notifier:
             self._send(question(zone, self._open[zone].ident))
         elif entry.stage is Stage.BEHIND:
             self._send_notify(zone, delay_seconds)
-        elif entry.gets_notify:
-            # The secondary acknowledged the NOTIFY but ignores SOA queries, so stop here.
+        elif entry.gets_notify or zone == self._probed:
+            # The secondary ignores SOA queries and needs no further NOTIFY, so stop here.
             self._close(zone)
         else:
             self._send_notify(zone, FIRST_SECONDS)
@@ -317,7 +325,7 @@ class Notifier:
             self.missing.add(zone)
         if serial is None and not self.is_open:
             # This secondary may refuse all our SOA queries, so rely on NOTIFY alone.
-            if not entry.gets_notify:
+            if not entry.gets_notify and zone != self._probed:
                 self._send_notify(zone, FIRST_SECONDS)
             elif entry.stage is Stage.QUERIED:
                 self._close(zone)

@@ -218,9 +218,16 @@ class Watch:
 
     def _query_sample(self) -> None:
         """Ask each secondary for some random zones, and again for those that it lacks."""
-        self._sample = _sample(self._publisher.table.snapshot)
+        snapshot = self._publisher.table.snapshot
+        self._sample = _sample(snapshot)
         for notifier, evidence in self._watched().values():
-            if notifier is not None and notifier.is_open and notifier.is_idle:
+            if notifier is None or not notifier.is_idle:
+                continue
+            if not notifier.is_open:
+                # It may refuse all queries, or has not been asked since it got its zones.
+                for zone in _some_own(snapshot):
+                    notifier.probe(zone)
+            else:
                 evidence.is_sampled = True
                 notifier.notify_if_outdated([*self._sample, *notifier.missing - self._sample])
 
@@ -236,4 +243,4 @@ def _sample(snapshot: Snapshot) -> set[Name]:
 
 def _some_own(snapshot: Snapshot) -> list[Name]:
     zones = list(own_zones(snapshot.zones))
-    return random.sample(zones, min(len(zones), 2))
+    return random.sample(zones, min(len(zones), 1))

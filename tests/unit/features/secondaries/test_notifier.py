@@ -327,3 +327,12 @@ async def test_a_missing_zone_counts_if_the_secondary_uses_the_catalog(
         notifier.note_transfer(ZONES[2], 7)
         notifier.notify_if_outdated(ZONES[1:2])
         await until(lambda: not notifier.behind, "both zones")
+
+
+async def test_a_probe_finds_an_open_secondary_and_never_notifies_a_closed_one() -> None:
+    async with stage(says()) as (secondary, notifier):
+        for secondary.is_closed in (True, False):
+            notifier.probe(ZONES[0])
+            await until(lambda: not notifier._open, "the answer")
+            assert notifier.is_open is not secondary.is_closed
+        assert not secondary.notified
