@@ -5,7 +5,7 @@ batched into one write and one publish.
 """
 
 import asyncio
-from collections.abc import Mapping, Sequence
+from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Protocol
 from weakref import ref
@@ -72,6 +72,9 @@ class Domains:
         self._publisher = publisher
         # Set when the feature `primaries` is loaded.
         self.primaries: TransferredZones | None = None
+        # Set by the feature `secondaries`. It makes them take this server's catalog or hosted zone
+        # of the given name, and returns False for any other name.
+        self.republish: Callable[[str], Awaitable[bool]] | None = None
         self._waiting: list[_Request] = []
         # The cached result of `all`, together with the configuration and the lists that it was
         # computed from.
@@ -126,6 +129,8 @@ class Domains:
         if await self._domain_lists.accept(source):
             return
         if self.primaries is not None and await self.primaries.accept(source):
+            return
+        if self.republish is not None and await self.republish(source):
             return
         if source not in self._domain_lists.held_files:
             sources = ", ".join(self._domain_lists.lists)

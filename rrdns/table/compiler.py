@@ -81,9 +81,13 @@ def compile_table(snapshot: Snapshot, generation: int, previous: Table | None = 
     )
 
 
-def _mode(snapshot: Snapshot) -> tuple[object, bool]:
+def _mode(snapshot: Snapshot) -> tuple[object, bool, bool]:
     """Return the settings that affect every node: nothing can be reused across a change of them."""
-    return snapshot.withheld, snapshot.transfers is None
+    return snapshot.withheld, snapshot.transfers is None, _has_keyless_secondary(snapshot)
+
+
+def _has_keyless_secondary(snapshot: Snapshot) -> bool:
+    return snapshot.transfers is not None and snapshot.transfers.allows_keyless
 
 
 def _omits_negative_answers(snapshot: Snapshot, zone: Zone) -> bool:
@@ -113,9 +117,11 @@ def _profile(snapshot: Snapshot, profile: Profile) -> Node:
     node, signed = profile_node(profile), snapshot.signed.get(profile.name)
     if signed is None:
         return node
-    from rrdns.features.dnssec.table_domains import presigned_node
+    from rrdns.features.dnssec.table_domains import presigned_node, without_soa
 
-    return replace(node, signed=presigned_node(profile, signed, node))
+    node = replace(node, signed=presigned_node(profile, signed, node))
+    # Only its address tells such a secondary from a resolver, and it needs the signatures' serial.
+    return without_soa(node) if _has_keyless_secondary(snapshot) else node
 
 
 # --- Compiling the answers of hosts, whose addresses rotate -----------------------------------

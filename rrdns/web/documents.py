@@ -209,6 +209,7 @@ class SecondaryEntry(TypedDict):
     address: str
     port: int
     behind: int
+    ahead: NotRequired[int]
     late: NotRequired[int]
     refuses: NotRequired[bool]
     last_notify: NotifyEntry | None

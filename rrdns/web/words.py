@@ -167,6 +167,8 @@ def standing(entry: SecondaryEntry) -> str:
     behind = entry["behind"]
     if not behind and entry.get("refuses"):
         return "refuses all zones"
+    if not behind and (ahead := entry.get("ahead")):
+        return f"ahead in {ahead:,} zone{'' if ahead == 1 else 's'}"
     return f"behind in {behind:,} zone{'' if behind == 1 else 's'}" if behind else "up to date"
 
 

@@ -1,6 +1,7 @@
 """Compiles the answers to DO queries for a signed profile's domains, as presigned templates."""
 
 from collections.abc import Sequence
+from dataclasses import replace
 from functools import partial
 from typing import Final
 
@@ -10,7 +11,7 @@ from rrdns.features.dnssec.presigner import Presigner
 from rrdns.features.dnssec.table_denial import denial_of
 from rrdns.model.names import MAX_NAME_BYTES, Name, Prefix
 from rrdns.model.presignatures import LAYOUT_BYTES
-from rrdns.model.rrtypes import DNSKEY
+from rrdns.model.rrtypes import DNSKEY, SOA
 from rrdns.model.snapshot import Snapshot
 from rrdns.model.zones import Profile
 from rrdns.table.table import UNKNOWN, Branch, Entry, Node, tally
@@ -46,6 +47,15 @@ def presigned_node(profile: Profile, signed: Signed, plain: Node) -> Node:
     denial = denial_of(profile.contents, signed, partial(_entry, stage, apexes))
     branch = Branch(plain.branch.prefixes, nodes, plain.branch.cuts, {}, None, denial)
     return Node(nodes[b""].entries, nodes[b""].nodata, branch)
+
+
+def without_soa(node: Node) -> Node:
+    """Return a signed profile's node that passes SOA queries on as misses."""
+    key = type_and_class(SOA)
+    # The rate limiter recognises a profile by its first entry, so the miss comes last.
+    entries = {other: entry for other, entry in node.entries.items() if other != key}
+    signed = None if node.signed is None else without_soa(node.signed)
+    return replace(node, entries={**entries, key: _MISS}, signed=signed)
 
 
 def _node(
