@@ -1,7 +1,6 @@
 """A new or stale rrdns server never takes zones from a real secondary, and losses are repaired."""
 
 import json
-import re
 import sqlite3
 from collections.abc import Iterator
 from contextlib import ExitStack, closing
@@ -17,7 +16,7 @@ from support.waiting import wait_until
 pytestmark = pytest.mark.slow
 
 SECRET = "MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY="
-HERE = "127.0.0.1"
+HERE, SECOND = "127.0.0.1", "127.0.0.2"
 CATALOG = "catalog.example.com"
 DOMAINS = ["customer.test", *(f"customer{number}.test" for number in range(9))]
 ZONE = "@ 300 SOA ns.panel.test. root {} 7200 900 1209600 300\n@ 300 NS ns.panel.test.\n"
@@ -26,14 +25,14 @@ ZONE = "@ 300 SOA ns.panel.test. root {} 7200 900 1209600 300\n@ 300 NS ns.panel
 class Server:
     """One of two rrdns peers, with domains from the API and a hosted zone."""
 
-    def __init__(self, directory: Path, port: int, ports: list[int], secondary: int) -> None:
+    def __init__(self, directory: Path, address: str, port: int, secondary: int) -> None:
         directory.mkdir()
         (directory / "fleet.key").write_text(SECRET)
         self.directory, self.path = directory, directory / "rrdns.yaml"
         self.process: Background | None = None
         config = {
             "server": {
-                "listen": f"{HERE}:{port}",
+                "listen": f"{address}:{port}",
                 "http": None,
                 "control": "control.sock",
                 "state_directory": str(directory),
@@ -47,7 +46,7 @@ class Server:
                 "default": {"nameservers": ["ns1.example.com."], "mx": ["10 mx1.example.com."]}
             },
             "domains": [{"api": True}, {"zone_files": "*.zone"}],
-            "peers": {"servers": [f"{HERE}:{each}" for each in ports]},
+            "peers": {"servers": [f"{each}:{port}" for each in (HERE, SECOND)]},
             "transfers": {
                 "keys": {"fleet": {"secret_file": "fleet.key"}},
                 "secondaries": [
@@ -86,31 +85,42 @@ class Server:
         wait_until(is_shown, 120, f"{text!r} in the status; the logs are in {self.directory}")
 
 
-def add_primary(kind: str, place: Place, port: int) -> None:
-    """Add a second primary to the files that were made from the shipped ones."""
+def add_primary(kind: str, place: Place) -> None:
+    """Add the second primary to the files that were made from the shipped ones."""
+    port = place.primary_port
     if kind == "powerdns":
         with closing(sqlite3.connect(place.directory / "pdns.sqlite3")) as database, database:
-            database.execute("UPDATE domains SET master = master || ?", (f", {HERE}:{port}",))
+            database.execute("UPDATE domains SET master = master || ?", (f", {SECOND}:{port}",))
         return
-    name, old, new = {
-        "bind": ("named.conf", r'port \d+ key "fleet";', rf'\g<0> {HERE} port {port} key "fleet";'),
-        "knot": ("knot.conf", r"(?s)remote:\n(.*)", rf"remote:\n  - id: other\n    address:"
-                 rf" {HERE}@{port}\n    key: fleet\n\1"),
-        "nsd": ("nsd.conf", r"    allow-notify:", rf"    request-xfr: {HERE}@{port} fleet\n\g<0>"),
+    name, changes = {
+        "bind": ("named.conf", {
+            'key "fleet"; }': f'key "fleet"; {SECOND} port {port} key "fleet"; }}',
+        }),
+        "knot": ("knot.conf", {
+            "remote:\n": f"remote:\n  - id: other\n    address: {SECOND}@{port}\n    key: fleet\n",
+            "master: rrdns": "master: [other, rrdns]",
+            "action: notify": f"action: notify\n    address: {SECOND}",
+        }),
+        "nsd": ("nsd.conf", {
+            "    allow-notify:": f"    request-xfr: {SECOND}@{port} fleet\n"
+                                 f"    allow-notify: {SECOND} fleet\n    allow-notify:",
+        }),
     }[kind]  # fmt: skip
-    path = place.directory / name
-    text = re.sub(old, new, path.read_text())
-    path.write_text(text.replace("master: rrdns", "master: [other, rrdns]"))
+    text = (place.directory / name).read_text()
+    for old, new in changes.items():
+        assert old in text
+        text = text.replace(old, new)
+    (place.directory / name).write_text(text)
 
 
 @pytest.fixture
 def lab(kind: str, tmp_path: Path) -> Iterator[tuple[Server, Server, Place]]:
     """A first installation with an empty API list; the second server is not started yet."""
-    *ports, port = (free_port(HERE) for _ in range(3))
-    first, second = (Server(tmp_path / str(each), each, ports, port) for each in ports)
-    place = Place(HERE, port, HERE, ports[0], SECRET, tmp_path, ["shop.test"])
+    ours, port = free_port(HERE), free_port(HERE)
+    first, second = (Server(tmp_path / each, each, ours, port) for each in (HERE, SECOND))
+    place = Place(HERE, port, HERE, ours, SECRET, tmp_path, ["shop.test"])
     secondaries = Secondaries({kind: place})
-    add_primary(kind, place, ports[1])
+    add_primary(kind, place)
     with ExitStack() as stack:
         for each in (first, second, secondaries):
             stack.callback(each.kill)
