@@ -17,7 +17,9 @@ from aetcd import rpc
 from aetcd.rpc import rpc_pb2_grpc
 
 from rrdns.features.cluster.model import EtcdSettings
+from rrdns.features.cluster.system_cas import system_cas
 from rrdns.model.texts import in_utf_8
+from rrdns.process.threads import run_in_thread
 
 # The timeout of an etcd request: long enough for an etcd with a slow disk, and short enough to
 # switch to another endpoint before the default lease expires.
@@ -51,11 +53,15 @@ class EtcdError(Exception):
 
 
 class Item(NamedTuple):
-    """A key's value, the revision that last modified it, and whether it has a lease."""
+    """A key's value, the revision that last modified it, and whether it has a lease.
+
+    `created` is the revision that created the key; it is 0 in the result of a successful write.
+    """
 
     value: bytes
     revision: int
     is_leased: bool = False
+    created: int = 0
 
 
 class Event(NamedTuple):
@@ -240,7 +246,7 @@ def _event(event: Any) -> Event:
 
 
 def _item(entry: Any) -> Item:
-    return Item(entry.value, entry.mod_revision, bool(entry.lease))
+    return Item(entry.value, entry.mod_revision, bool(entry.lease), entry.create_revision)
 
 
 def _wants_token(error: grpc.aio.AioRpcError) -> bool:
@@ -263,9 +269,10 @@ async def connect(settings: EtcdSettings, endpoint: str) -> AsyncIterator[Etcd]:
     """Connect to one endpoint; raises EtcdError, and OSError where a file cannot be read."""
     target = urlsplit(endpoint)
     if target.scheme == "https":
-        files = (settings.ca, settings.key, settings.certificate)
+        cas = await run_in_thread(system_cas) if settings.ca is None else _content(settings.ca)
+        key, certificate = _content(settings.key), _content(settings.certificate)
         channel = grpc.aio.secure_channel(
-            target.netloc, grpc.ssl_channel_credentials(*map(_content, files)), _OPTIONS
+            target.netloc, grpc.ssl_channel_credentials(cas, key, certificate), _OPTIONS
         )
     else:
         channel = grpc.aio.insecure_channel(target.netloc, _OPTIONS)
