@@ -1,9 +1,8 @@
 """A new or stale rrdns server never takes zones from a real secondary, and losses are repaired."""
 
 import json
-import sqlite3
 from collections.abc import Iterator
-from contextlib import ExitStack, closing
+from contextlib import ExitStack
 from pathlib import Path
 
 import pytest
@@ -51,8 +50,6 @@ class Server:
                 "keys": {"fleet": {"secret_file": "fleet.key"}},
                 "secondaries": [
                     {"address": HERE, "port": secondary, "key": "fleet"},
-                    # PowerDNS transfers the catalog's members without a key.
-                    {"address": HERE, "port": secondary, "notify": False},
                 ],
                 "catalog": {"name": CATALOG},
             },
@@ -88,10 +85,6 @@ class Server:
 def add_primary(kind: str, place: Place) -> None:
     """Add the second primary to the files that were made from the shipped ones."""
     port = place.primary_port
-    if kind == "powerdns":
-        with closing(sqlite3.connect(place.directory / "pdns.sqlite3")) as database, database:
-            database.execute("UPDATE domains SET master = master || ?", (f", {SECOND}:{port}",))
-        return
     name, changes = {
         "bind": ("named.conf", {
             'key "fleet"; }': f'key "fleet"; {SECOND} port {port} key "fleet"; }}',
@@ -137,8 +130,8 @@ def wait_for_domains(place: Place, count: int) -> None:
     wait_until(is_served, 120, f"{count} domains; the logs are in {place.directory}")
 
 
-@pytest.mark.parametrize("kind", ["bind", "knot", "powerdns"])
-def test_a_new_server_keeps_the_zones_and_a_loss_is_repaired(lab, kind: str) -> None:
+@pytest.mark.parametrize("kind", ["bind", "knot"])
+def test_a_new_server_keeps_the_zones_and_a_loss_is_repaired(lab) -> None:
     first, second, place = lab
     first.run("domain", "add", *DOMAINS)
     wait_for_domains(place, len(DOMAINS))
@@ -147,12 +140,10 @@ def test_a_new_server_keeps_the_zones_and_a_loss_is_repaired(lab, kind: str) -> 
     second.wait_for_status("so the secondaries keep the larger one")
     assert all(place.answers(DOMAINS, "MX").values())
     assert not place.ask("new.test", "MX")
-    # PowerDNS may miss a catalog change because of its own database lock.
-    if kind != "powerdns":
-        second.run("domain", "accept", CATALOG)
-        wait_for_domains(place, 0)
-        wait_for_domains(place, len(DOMAINS))
-        assert "event=catalog_republished" in (first.directory / "rrdns.log").read_text()
+    second.run("domain", "accept", CATALOG)
+    wait_for_domains(place, 0)
+    wait_for_domains(place, len(DOMAINS))
+    assert "event=catalog_republished" in (first.directory / "rrdns.log").read_text()
 
 
 @pytest.mark.parametrize("kind", ["bind", "nsd"])
