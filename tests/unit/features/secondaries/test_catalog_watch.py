@@ -13,9 +13,8 @@ from rrdns.model.endpoints import Endpoint
 from rrdns.model.names import from_text
 
 FILES = configure()
-API = configure(
-    CONFIGURATION.replace("\ndomains:\n", "\ndomains:\n  - {profile: default, api: true}\n")
-)
+WITH_API = CONFIGURATION.replace("\ndomains:\n", "\ndomains:\n  - {profile: default, api: true}\n")
+API = replace(configure(WITH_API), unloaded=frozenset())
 UNLOADED = replace(FILES, unloaded=frozenset({"sql"}))
 PEER, SECONDARY = Endpoint("192.0.2.1", 53), Endpoint("192.0.2.2", 53)
 OURS = Version(int(time.time()), 30, b"ours")
