@@ -1,0 +1,54 @@
+"""Tests what a server does when a secondary has a higher serial for one of its hosted zones."""
+
+from dataclasses import replace
+
+import pytest
+from support.worlds.tables import CONFIGURATION, configure
+
+from rrdns.features.secondaries import watch as module
+from rrdns.features.secondaries.peer_versions import version_of
+from rrdns.features.secondaries.watch import Evidence, Watch
+from rrdns.model.endpoints import Endpoint
+from rrdns.model.names import from_text
+from rrdns.service.publisher import Publisher
+from rrdns.service.serials import ZoneSerials
+from rrdns.store.serials import Serials
+
+SHOP = from_text("shop.test")
+TEXT = CONFIGURATION.replace("\ndomains:\n", "\ndomains:\n  - {zone_files: '*.zone'}\n")
+TEXT += "transfers: {secondaries: [{address: 192.0.2.2}]}\n"
+FILES = {"shop.test.zone": "@ 60 SOA ns.panel.test. root 7 7200 900 1209600 300\n@ 60 NS ns\n"}
+
+
+@pytest.mark.parametrize(
+    ("peer", "is_ahead", "is_raised"),
+    [
+        (None, True, False),
+        ({"serial": 9, "digest": b"newer"}, True, False),
+        # The secondary has the peer's serial for the same records.
+        ({"serial": 9}, False, False),
+        # No server has the secondary's version.
+        ({"serial": 7}, False, True),
+    ],
+)
+async def test_a_higher_serial_is_overtaken_only_if_all_peers_have_our_records(
+    monkeypatch: pytest.MonkeyPatch, peer: dict | None, is_ahead: bool, is_raised: bool
+) -> None:
+    publisher = Publisher(configure(TEXT, FILES))
+    serials = ZoneSerials(publisher, Serials())
+    publisher.set_inputs(settle=serials.settled)
+    ours, evidence = version_of(publisher.table.snapshot, SHOP), Evidence(higher={SHOP: 9})
+
+    async def ask_peers(*_: object) -> object:
+        return {Endpoint("192.0.2.1", 53): None if peer is None else replace(ours, **peer)}
+
+    def is_above() -> bool:
+        return version_of(publisher.table.snapshot, SHOP).serial > 9
+
+    monkeypatch.setattr(module, "ask_peers", ask_peers)
+    watch = Watch(publisher, serials, lambda: {Endpoint("192.0.2.2", 53): (None, evidence)})
+    await watch._compare_hosted_zones()
+    assert is_above() is is_raised
+    assert any("accept shop.test" in each.text for each in watch.concerns()) is is_ahead
+    assert await watch.accept("shop.test") is is_ahead
+    assert is_above() is (is_raised or is_ahead)
