@@ -231,7 +231,7 @@ groups:
           runbook: docs/agent.md#drain-a-node
 
       - alert: RrdnsHostDegraded
-        expr: rrdns_host_degraded == 1
+        expr: rrdns_host_degraded == 1 unless rrdns_host_drained == 1
         for: 20s
         labels: {severity: page}
         annotations:
@@ -244,7 +244,7 @@ groups:
           runbook: docs/troubleshooting.md#most-or-all-nodes-are-down
 
       - alert: RrdnsFailOpen
-        expr: rrdns_host_failopen == 1
+        expr: rrdns_host_failopen == 1 unless rrdns_host_drained == 1
         for: 20s
         labels: {severity: page}
         annotations:

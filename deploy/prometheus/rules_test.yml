@@ -67,6 +67,19 @@ tests:
               description: "Too few addresses are healthy, so rrdns returns addresses that fail their checks. If another MX host is healthy, rrdns returns the least harmful ones, so that senders soon try that host. Healthy IPv6 addresses do not prevent this for IPv4. Either the nodes are down or ns1:9353 cannot reach them: `rrdns status` shows the reason for each."
               runbook: docs/troubleshooting.md#most-or-all-nodes-are-down
 
+  - name: a host that lacks addresses only because of drains
+    interval: 1m
+    input_series:
+      - series: rrdns_host_degraded{job="rrdns", instance="ns1:9353", host="mx1.example.com.", family="ipv6"}
+        values: 1x10
+      - series: rrdns_host_failopen{job="rrdns", instance="ns1:9353", host="mx1.example.com.", family="ipv6"}
+        values: 1x10
+      - series: rrdns_host_drained{job="rrdns", instance="ns1:9353", host="mx1.example.com.", family="ipv6"}
+        values: 1x10
+    alert_rule_test:
+      - {eval_time: 5m, alertname: RrdnsHostDegraded, exp_alerts: []}
+      - {eval_time: 5m, alertname: RrdnsFailOpen, exp_alerts: []}
+
   - name: a server that cannot check
     interval: 1m
     input_series:

@@ -291,6 +291,8 @@ def _peers(document: Status) -> Iterable[RenderableType]:
 
 
 def _host_state(host: HostEntry) -> Text:
+    if host.get("drained"):
+        return Text("drained", "magenta")
     states = {"degraded": host["degraded"], "failing open": host["failopen"]}
     words = [word for word, applies in states.items() if applies]
     return Text(", ".join(words), "red") if words else Text("ok", "green")

@@ -222,7 +222,7 @@ def _problems(selection: Selection) -> Iterator[_Problem]:
             continue
         if choice.assessment.verdict is not Verdict.UP or choice.override or choice.is_held_out:
             yield _address_problem(choice)
-    if selection.failopen or selection.degraded:
+    if (selection.failopen or selection.degraded) and not selection.drained:
         host, family = to_text(selection.host.name), str(selection.family)
         if selection.failopen:
             subject, reason = (

@@ -11,7 +11,7 @@ from functools import cached_property
 from rrdns.model.assessment import Assessment
 from rrdns.model.names import Name
 from rrdns.model.rrtypes import AAAA
-from rrdns.model.targets import Family, Override, Target
+from rrdns.model.targets import Family, Override, Target, Verdict
 
 # The role of addresses that are configured directly on a host rather than on a node.
 OWN_ADDRESS = "address"
@@ -123,6 +123,11 @@ class Choice:
     is_full: bool = False
     is_held_out: bool = False
 
+    @property
+    def is_down(self) -> bool:
+        """Whether the address has failed or is drained, and does not count as usable."""
+        return self.assessment.verdict is Verdict.DOWN and not self.is_full
+
 
 @dataclass(frozen=True, slots=True)
 class Selection:
@@ -145,6 +150,27 @@ class Selection:
     stand_ins: tuple[Choice, ...] = ()
     one_at_a_time: bool = False
     fillers: tuple[Member, ...] = ()
+
+    @property
+    def drained(self) -> bool:
+        """Whether the host is degraded or fails open by plan, which needs no alert.
+
+        Each address that it lacks is drained, or is pending after a drain or a reload, and it
+        returns none that is down. Nothing stops agents from draining all nodes at once, so their
+        drains do not excuse failing open.
+        """
+        if not (self.degraded or self.failopen):
+            return False
+        if any(each.selected and each.is_down for each in (*self.choices, *self.stand_ins)):
+            return False
+        planned = [
+            each.override is not None
+            or each.assessment.is_pending
+            or (each.assessment.is_draining and not self.failopen)
+            for each in self.choices
+            if each.is_down or each.is_held_out or each.assessment.is_pending
+        ]
+        return bool(planned) and all(planned)
 
     @property
     def max_answers(self) -> int:

@@ -89,6 +89,11 @@ def _host_degraded(scrape: Scrape) -> Rows:
         yield (to_text(host.name), str(selection.family)), selection.degraded
 
 
+def _host_drained(scrape: Scrape) -> Rows:
+    for host, selection in selections(scrape.view):
+        yield (to_text(host.name), str(selection.family)), selection.drained
+
+
 def _last_probes(scrape: Scrape) -> Iterator[tuple[TargetUse, ProbeResult]]:
     for use in scrape.uses:
         state = scrape.view.states.get(use.target.key)
@@ -178,6 +183,9 @@ FAMILIES: tuple[Family, ...] = (
            ("host", "family"), _host_failopen),
     Family("rrdns_host_degraded", "gauge", "1 while none of a host's own addresses is healthy.",
            ("host", "family"), _host_degraded),
+    Family("rrdns_host_drained", "gauge",
+           "1 while a host is degraded or failing open only because of drains.",
+           ("host", "family"), _host_drained),
     Family("rrdns_probe_success", "gauge", "Whether the last probe succeeded.",
            TARGET, _probe_success),
     Family("rrdns_probe_duration_seconds", "gauge", "Duration of the last probe's phases.",

@@ -182,4 +182,6 @@ def _host(view: View, host: Host, selection: Selection) -> HostEntry:
     }
     if any(host.name[at:] in view.snapshot.withheld for at in suffix_offsets(host.name)):
         entry["withheld"] = True
+    if selection.drained:
+        entry["drained"] = True
     return entry

@@ -22,6 +22,7 @@ _RESET: Final = "`rrdns node reset {{ $labels.node }}`"
 _EXCEPT: Final = f"unless on ({_TARGET})"
 _SELF_DRAINED: Final = 'rrdns_check_failed{reason="agent_drain"} == 1'
 _NOT_DRAINED: Final = f"{_EXCEPT} rrdns_node_override == 1 {_EXCEPT} {_SELF_DRAINED}"
+_HOST_NOT_DRAINED: Final = "unless rrdns_host_drained == 1"
 _FULL: Final = "rrdns_node_full == 1"
 _DOWN: Final = f"rrdns_node_healthy == 0 {_NOT_DRAINED} {_EXCEPT} {_FULL}"
 _FAST_CHECK_FAILED: Final = 'rrdns_check_failed{check="fast"}'
@@ -183,7 +184,7 @@ RULES: Final = (
         "agent.md#drain-a-node", shared=True,
     ),
     Rule(
-        "RrdnsHostDegraded", "page", "20s", "rrdns_host_degraded == 1",
+        "RrdnsHostDegraded", "page", "20s", f"rrdns_host_degraded == 1 {_HOST_NOT_DRAINED}",
         "{{ $labels.host }} ({{ $labels.family }}) has no healthy address of its own",
         "This MX host now resolves to the addresses of its fallback host, or to unhealthy"
         " addresses (it fails open). Healthy IPv6 addresses do not prevent this for IPv4. Until"
@@ -192,7 +193,7 @@ RULES: Final = (
         "troubleshooting.md#most-or-all-nodes-are-down", unsure=_ALL_UNCHECKED, shared=True,
     ),
     Rule(
-        "RrdnsFailOpen", "page", "20s", "rrdns_host_failopen == 1",
+        "RrdnsFailOpen", "page", "20s", f"rrdns_host_failopen == 1 {_HOST_NOT_DRAINED}",
         "{{ $labels.host }} ({{ $labels.family }}) is failing open",
         "Too few addresses are healthy, so rrdns returns addresses that fail their checks. If"
         " another MX host is healthy, rrdns returns the least harmful ones, so that senders soon"
@@ -364,7 +365,7 @@ RULES: Final = (
         "Senders may be unable to resolve the MX names. `rrdns doctor` describes each finding and"
         " its remedy.",
         "troubleshooting.md#the-delegation-is-broken",
-        unsure="rrdns_delegation_checked == 0", shared=True,
+        unsure="rrdns_delegation_unchecked == 1", shared=True,
     ),
     Rule(
         "RrdnsSecondaryBehind", "ticket", "5m", "rrdns_secondary_behind > 0",
