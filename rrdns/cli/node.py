@@ -69,7 +69,7 @@ class State(click.Choice[str]):
     is_flag=True,
     help="Make drain wait for cached answers to expire, and undrain for the node to be back.",
 )
-@click.option("--force", is_flag=True, help="Allow draining the last healthy node.")
+@click.option("--force", is_flag=True, help="Drain even if too few healthy nodes are left.")
 @click.option("--timeout", metavar="DURATION", help="Time limit for undrain --wait. [10m]")
 @click.option("--json", "as_json", is_flag=True, help="Print JSON.")
 @config_option()
@@ -90,7 +90,8 @@ def node(
 
     `drain` takes a node out of rotation for maintenance, on this server and on all peers.
     `undrain` puts it back once it has passed all its checks anew. Both exit 0 only if every server
-    confirmed. Without --force, `drain` refuses to remove the last healthy node of a host.
+    confirmed. Without --force, `drain` refuses to remove the last healthy node of a host, or to
+    make a host return failing nodes for its `min_healthy`.
 
     `reset` is for a node that was changed on purpose. All servers forget what it used to accept and
     reject, its old failures, a flap hold and the checks that it owes after a drain, and check it

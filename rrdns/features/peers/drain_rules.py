@@ -1,18 +1,23 @@
 """Decides from a snapshot whether a drain is safe, has taken effect, or is over."""
 
 from collections.abc import Collection, Iterator, Mapping
+from typing import Final
 
 from rrdns.health.check_state import CheckState
 from rrdns.health.state import TargetState
+from rrdns.model.assessment import Harm
 from rrdns.model.conditions import Condition, condition_of
-from rrdns.model.hosts import Choice
+from rrdns.model.hosts import Choice, Selection
 from rrdns.model.names import Name, to_text
 from rrdns.model.rrtypes import AAAA, A
 from rrdns.model.snapshot import Snapshot
 from rrdns.model.targets import CheckKind, Verdict
 from rrdns.selection.overrides import Place, covers, override_of
+from rrdns.selection.select import Overrides, select
 from rrdns.web.causes import Cause, Past
 from rrdns.web.check_results import cause_of, result_sentence
+
+_RISKS: Final = {Harm.NONE: 1, Harm.POSSIBLE: 2, Harm.CERTAIN: 3}
 
 
 def choices_of(snapshot: Snapshot, places: Collection[Place]) -> Iterator[Choice]:
@@ -39,6 +44,56 @@ def endangered_hosts(snapshot: Snapshot, places: Collection[Place]) -> list[str]
         if selection.choices and loses and not keeps:
             hosts.append(to_text(name).removesuffix("."))
     return hosts
+
+
+def weakened_hosts(snapshot: Snapshot, overrides: Overrides) -> list[str]:
+    """Return the hosts that would have to make up for a drain, if `overrides` took effect.
+
+    Such a host would begin to fail open, or would return an address that is worse than the ones
+    that it stops returning. A shortage that drains alone cause does not count.
+    """
+    hosts = []
+    for (name, rrtype), answer in snapshot.answers.items():
+        if rrtype != A:
+            continue
+        host = answer.selection.host
+        fallback = None
+        if host.fallback is not None:
+            fallback = snapshot.answers[host.fallback, A].selection.host
+        selections = select(
+            host,
+            snapshot.assessments,
+            overrides,
+            fallback,
+            has_alternative=bool(snapshot.healthy_hosts - {name}),
+        )
+        if any(
+            _is_worse(snapshot.answers[name, family.rrtype].selection, after)
+            for family, after in selections.items()
+        ):
+            hosts.append(to_text(name).removesuffix("."))
+    return hosts
+
+
+def _is_worse(before: Selection, after: Selection) -> bool:
+    if _is_emergency(after) and not _is_emergency(before):
+        return True
+    old, new = _risks(before), _risks(after)
+    added = max((new[address] for address in new.keys() - old.keys()), default=0)
+    return added > max((old[address] for address in old.keys() - new.keys()), default=0)
+
+
+def _is_emergency(selection: Selection) -> bool:
+    return selection.failopen and not selection.drained
+
+
+def _risks(selection: Selection) -> dict[str, int]:
+    """Return a rank for each returned address: 0 if it is usable, and more the worse it fails."""
+    return {
+        each.member.target.address: _RISKS[each.assessment.harm] if each.is_down else 0
+        for each in (*selection.choices, *selection.stand_ins)
+        if each.selected
+    }
 
 
 def _choices(snapshot: Snapshot, host: Name | None, rrtype: int) -> tuple[Choice, ...]:

@@ -1,7 +1,7 @@
 """Runs `rrdns node drain` and `undrain` on this server and on all peers.
 
-A drain locks every server that replies, asks each whether a host would lose its last healthy node,
-and only then sets the override.
+A drain locks every server that replies, asks each whether a host would lose its last healthy node
+or fail open, and only then sets the override.
 """
 
 import asyncio
@@ -77,7 +77,7 @@ class Drains:
             stack.push_async_callback(send, locked, {**request, "op": "unlock"})
             await _lock(servers, {**request, "op": "lock"})
             if is_guarded:
-                _refuse_last_healthy(request["node"], servers)
+                _refuse_unsafe(request["node"], servers)
             here.reply = await self._local.apply({**request, "details": True})
             here.error = here.reply["failure"]
             if cluster is not None and etcd.error is None:
@@ -108,12 +108,14 @@ async def _lock(servers: Iterable[Server], request: Message) -> None:
             await asyncio.sleep(_RETRY_SECONDS)
 
 
-def _refuse_last_healthy(node: str, servers: Iterable[Server]) -> None:
+def _refuse_unsafe(node: str, servers: Iterable[Server]) -> None:
     for server in servers:
         if hosts := server.reply.get("endangered"):
+            why = f"no other healthy node is left for {hosts}"
+            if server.reply.get("fails_open"):
+                why = f"too few healthy nodes are left for {hosts}, which would fail open"
             raise RefusedError(
-                f"{node} was not drained: on {server.name}, no other healthy node is left for"
-                f" {hosts}. Use --force to drain it anyway."
+                f"{node} was not drained: on {server.name}, {why}. Use --force to drain it anyway."
             )
 
 

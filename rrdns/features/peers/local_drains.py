@@ -68,15 +68,22 @@ class LocalDrains:
         return carried_out({}, OverrideRequest(pattern, Verdict.DOWN), roles, 0.0).keys()
 
     async def lock(self, request: Message) -> Message:
-        """Take the lock if it is free, and name the hosts that the drain would leave empty."""
+        """Take the lock if it is free, and name the hosts that the drain would endanger."""
         now = time.monotonic()
         if self._holder not in (None, request["drain"]) and now < self._locked_until:
             return {"locked": False}
         places = self.places(request["node"])
         self._holder, self._locked_until = request["drain"], now + LOCK_SECONDS
         # An override that has just arrived from the cluster may not be in the snapshot yet.
-        hosts = drain_rules.endangered_hosts(await self._current_snapshot(), places)
-        return {"locked": True, "endangered": abridged(hosts, 4) if hosts else None}
+        snapshot = await self._current_snapshot()
+        if hosts := drain_rules.endangered_hosts(snapshot, places):
+            return {"locked": True, "endangered": abridged(hosts, 4)}
+        roles = known_roles(self._publisher.config)
+        overrides = carried_out(snapshot.overrides, override_request(request), roles, time.time())
+        if hosts := drain_rules.weakened_hosts(snapshot, overrides):
+            # Earlier releases know only `endangered`, and must refuse this drain too.
+            return {"locked": True, "endangered": abridged(hosts, 4), "fails_open": True}
+        return {"locked": True, "endangered": None}
 
     async def _current_snapshot(self) -> Snapshot:
         with suppress(TimeoutError):
