@@ -4,6 +4,8 @@ from collections.abc import Mapping
 from ipaddress import ip_address
 from typing import NamedTuple
 
+from rrdns.features.peers.model import PEERS
+from rrdns.model.endpoints import Endpoint
 from rrdns.model.names import ROOT, Name, is_below, suffix_offsets
 from rrdns.model.rrtypes import AAAA, MX, NS, A
 from rrdns.model.settings import Config
@@ -25,11 +27,18 @@ class ExpectedZone(NamedTuple):
 
 
 class ExpectedMx(NamedTuple):
-    """An MX name and its address types; `addresses` is None if it is not one of our hosts."""
+    """An MX name and its address types.
+
+    - `addresses` is None if the name is not one of our hosts.
+    - `ttl_seconds` is the longest TTL of our answers.
+    - `peers` are the other name servers whose answers the feature `peers` compares with ours.
+    """
 
     name: Name
     rrtypes: tuple[int, ...] = (A, AAAA)
     addresses: frozenset[str] | None = None
+    ttl_seconds: int = 0
+    peers: tuple[Endpoint, ...] = ()
 
 
 class Expected(NamedTuple):
@@ -55,7 +64,13 @@ def expected(config: Config) -> Expected:
     mx = {name: ExpectedMx(name) for name in exchanges if name != ROOT}
     for host in hosts:
         rrtypes = sorted({member.target.family.rrtype for member in host.members})
-        mx[host.name] = ExpectedMx(host.name, tuple(rrtypes) or (A, AAAA), addresses)
+        mx[host.name] = ExpectedMx(
+            host.name,
+            tuple(rrtypes) or (A, AAAA),
+            addresses,
+            max(map(host.ttl_of, (A, AAAA))),
+            PEERS.of(config).servers,
+        )
     with_hosts = [zone.contents for zone in zones.values() if zone.contents.hosts]
     needed = {*mx, *(name for each in (*with_hosts, *profiles) for name in _at_apex(each, NS))}
     return Expected(

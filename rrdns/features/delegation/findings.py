@@ -21,6 +21,8 @@ from rrdns.model.private_addresses import private
 
 _PARENT_CODES = (Code.NOT_DELEGATED, Code.WRONG_CUT, Code.NS_FOREIGN, Code.NS_MISSING, Code.GLUE)
 _SERVER_CODES = (Code.NS_NO_ADDRESS, Code.NS_ALIAS, Code.NS_UNREACHABLE, Code.NS_LAME)
+# Some resolvers raise shorter TTLs to a minimum, such as Unbound with `cache-min-ttl`.
+_RESOLVER_MIN_TTL_SECONDS = 300
 
 
 def judge_zone(zone: ExpectedZone, observed: ObservedZone) -> Iterator[Result]:
@@ -201,7 +203,16 @@ def judge_mx(mx: ExpectedMx, resolution: Resolution) -> Result:
             "Remove old address records from the parent zone and from other name servers, and wait"
             " until their TTL has passed."
         )
-        return Finding(Code.MX_WRONG_ADDRESS, subject, text, remedy)
+        if resolution.ttl_seconds > max(mx.ttl_seconds, _RESOLVER_MIN_TTL_SECONDS):
+            return Finding(Code.MX_WRONG_ADDRESS, subject, text, remedy)
+        # With so short a TTL, this may be our own answer from before a reload. A large resolver has
+        # several caches, and another one may keep that answer for our whole TTL.
+        seconds = max(resolution.ttl_seconds, mx.ttl_seconds)
+        remedy = (
+            f"If a node had this address until just now, wait {seconds} s for the resolver's cache."
+            " Otherwise remove old address records from the parent zone and from other servers."
+        )
+        return Finding(Code.MX_WRONG_ADDRESS, subject, text, remedy, cached_seconds=seconds)
     if unreachable := private(resolution.addresses):
         return _private_address(subject, unreachable)
     return PassedCheck(subject, f"resolves to {_listed(resolution.addresses)}")

@@ -69,9 +69,11 @@ class Resolution(NamedTuple):
     """The addresses that the resolver returns for a name, or the `failure`, such as NXDOMAIN.
 
     If `is_certain` is false, the fault may lie with the resolver rather than with the name.
+    `ttl_seconds` is how long the resolver will go on returning these addresses.
     """
 
     addresses: frozenset[str] = frozenset()
     failure: str = ""
     is_certain: bool = True
     is_alias: bool = False
+    ttl_seconds: int = 0

@@ -31,6 +31,7 @@ from rrdns.features.delegation.zone_servers import (
     parent_of,
     read_referral,
 )
+from rrdns.features.peers.rotation import listed
 from rrdns.model.endpoints import Endpoint
 from rrdns.model.names import ROOT, Name
 from rrdns.model.private_addresses import private
@@ -98,6 +99,10 @@ class _Observer:
 
     async def check_mx(self, mx: ExpectedMx) -> list[Result]:
         resolution = await self._resolve(mx.name, mx.rrtypes, validated=True)
+        if mx.addresses is not None and resolution.addresses - mx.addresses:
+            # A peer that was reloaded earlier or later has other nodes. That is no fault of the
+            # delegation, and the comparison of the peers reports it if it lasts.
+            mx = mx._replace(addresses=mx.addresses | await _in_rotation_at_peers(mx))
         if private(resolution.addresses - (mx.addresses or frozenset())):
             published = await self._published(mx.name, mx.rrtypes)
             resolution = published or resolution._replace(is_certain=False)
@@ -227,6 +232,13 @@ class _Observer:
         return Parent((Referral(apex, nameservers_in(reply, apex)),), ds, is_direct=False)
 
 
+async def _in_rotation_at_peers(mx: ExpectedMx) -> set[str]:
+    lists = await asyncio.gather(
+        *(listed(peer, mx.name, rrtype) for peer in mx.peers for rrtype in mx.rrtypes)
+    )
+    return {address for _ttl, addresses in filter(None, lists) for address in addresses}
+
+
 async def _answers_itself(address: str, zone: ExpectedZone) -> bool:
     """Return whether a server of the parent has addresses for an MX host, instead of a referral."""
     replies = await asyncio.gather(
@@ -262,7 +274,8 @@ def _resolution(replies: Sequence[Reply | None]) -> Resolution:
     answers = [record for reply in replies if reply for record in reply.answer]
     is_alias = any(record.rrtype == CNAME for record in answers)
     if addresses := frozenset(filter(None, (address_in(r.rrtype, r.rdata) for r in answers))):
-        return Resolution(addresses, is_alias=is_alias)
+        ttl_seconds = max(record.ttl_seconds for record in answers)
+        return Resolution(addresses, is_alias=is_alias, ttl_seconds=ttl_seconds)
     for reply in replies:
         if not is_conclusive(reply):
             return Resolution(failure=_rcode_text(reply) if reply else "timeout", is_certain=False)

@@ -1,7 +1,8 @@
 """The results of the checks: findings, checks that could not run, and checks that passed."""
 
-from collections.abc import Collection, Iterable
+from collections.abc import Collection, Iterable, Mapping
 from enum import StrEnum
+from itertools import takewhile
 from typing import Any, NamedTuple
 
 from rrdns.model.errors import Severity
@@ -36,17 +37,24 @@ class Code(StrEnum):
     RESTART_NEEDED = "restart-needed"
 
 
+Key = tuple[str, Code]
+
+
 class Finding(NamedTuple):
-    """One problem and its remedy; `subject` is a zone, an MX name, a node, a peer or a key."""
+    """One problem and its remedy; `subject` is a zone, an MX name, a node, a peer or a key.
+
+    For `cached_seconds`, a resolver's cache may repeat the problem although its cause is gone.
+    """
 
     code: Code
     subject: str
     text: str
     remedy: str
     severity: Severity = Severity.ERROR
+    cached_seconds: int = 0
 
     @property
-    def key(self) -> tuple[str, Code]:
+    def key(self) -> Key:
         """The identity of the finding across rounds; its text may change."""
         return self.subject, self.code
 
@@ -79,6 +87,8 @@ class Delegation(NamedTuple):
 
 Result = Finding | SkippedCheck | PassedCheck | Delegation
 MX_CODES = (Code.MX_UNRESOLVED, Code.MX_WRONG_ADDRESS)
+# The findings that the server raises alerts for; only `rrdns doctor` reports the others.
+MONITORED_CODES = tuple(takewhile(lambda code: code is not Code.PRIVATE_ADDRESS, Code))
 
 
 class Report(NamedTuple):
@@ -89,12 +99,10 @@ class Report(NamedTuple):
     passed: tuple[PassedCheck, ...] = ()
     delegations: tuple[Delegation, ...] = ()
 
-    def hides(self, finding: Finding) -> bool:
-        """Return whether the check that made an earlier finding could not run in this round."""
-        return any(
-            each.subject in ("", finding.subject) and finding.code in each.hides
-            for each in self.unchecked
-        )
+    def hides(self, key: Key) -> bool:
+        """Return whether the check that would make a finding could not run in this round."""
+        subject, code = key
+        return any(each.subject in ("", subject) and code in each.hides for each in self.unchecked)
 
 
 def report_of(results: Iterable[Result]) -> Report:
@@ -123,17 +131,32 @@ def awaited(report: Report, ever_delegated: Collection[str]) -> list[str]:
     ]
 
 
-def confirmed(active: Collection[Finding], previous: Report, latest: Report) -> tuple[Finding, ...]:
-    """Return the confirmed findings after the latest round of checks.
+def suspicions(before: Mapping[Key, float], latest: Report, now: float) -> dict[Key, float]:
+    """Return the findings of the latest round, each with the time from which it can be confirmed.
 
-    `active` are the findings that were confirmed before. A new finding must appear in two rounds in
-    a row, so that a lost packet or a restart raises no alert. An active finding stays while its
-    check cannot run.
+    `before` is the result for the round before, and `now` is the end of the latest one.
     """
-    seen_before = {finding.key for finding in (*active, *previous.findings)}
-    repeated = [finding for finding in latest.findings if finding.key in seen_before]
+    # A TTL is rounded down to whole seconds.
+    return {
+        each.key: before.get(each.key, now + each.cached_seconds + bool(each.cached_seconds))
+        for each in latest.findings
+    }
+
+
+def confirmed(
+    active: Collection[Finding], suspected: Mapping[Key, float], latest: Report, began: float
+) -> tuple[Finding, ...]:
+    """Return the confirmed findings after the latest round of checks, which started at `began`.
+
+    `active` were confirmed before, and `suspected` are the `suspicions` of the round before. A new
+    finding must appear in two rounds in a row, and not from the same cache entry, so that a lost
+    packet, a restart or a reload raises no alert. An active one stays while its check cannot run.
+    """
+    due = {key for key, at in suspected.items() if at <= began} | {each.key for each in active}
+    repeated = [finding for finding in latest.findings if finding.key in due]
     keys = {finding.key for finding in repeated}
-    return (*repeated, *(each for each in active if each.key not in keys and latest.hides(each)))
+    hidden = (each for each in active if each.key not in keys and latest.hides(each.key))
+    return (*repeated, *hidden)
 
 
 def line(result: Finding | SkippedCheck | PassedCheck) -> str:
@@ -143,4 +166,5 @@ def line(result: Finding | SkippedCheck | PassedCheck) -> str:
 
 def document(finding: Finding) -> dict[str, Any]:
     """Return a finding as JSON."""
-    return {key: str(value) for key, value in finding._asdict().items()}
+    keys = ("code", "subject", "text", "remedy", "severity")
+    return {key: str(getattr(finding, key)) for key in keys}

@@ -5,14 +5,17 @@ import logging
 import time
 from collections.abc import Iterator
 from contextlib import AsyncExitStack
+from itertools import product
 
 from rrdns.features.audit.codes import shown
 from rrdns.features.delegation.expected import Expected, expected
 from rrdns.features.delegation.model import MONITOR
 from rrdns.features.delegation.queries import check_dns, resolvers_of
 from rrdns.features.delegation.report import (
+    MONITORED_CODES,
     Code,
     Finding,
+    Key,
     Report,
     SkippedCheck,
     awaited,
@@ -20,6 +23,7 @@ from rrdns.features.delegation.report import (
     document,
     line,
     report_of,
+    suspicions,
 )
 from rrdns.features.delegation.store import DelegationsFile
 from rrdns.features.delegation.web import families
@@ -64,6 +68,8 @@ class DelegationMonitor(Component):
         self._expected = Expected((), ())
         self._latest = Report()
         self._active: tuple[Finding, ...] = ()
+        self._suspected: dict[Key, float] = {}
+        self._subjects: set[str] = set()
         self._checked_at: float | None = None
 
     async def start(self, stack: AsyncExitStack) -> None:
@@ -82,6 +88,7 @@ class DelegationMonitor(Component):
             return
         self._sha256 = config.sha256
         self._stop()
+        self._suspected = {}
         if (settings := MONITOR.of(config)) is None:
             self._latest, self._active, self._checked_at = Report(), (), None
             self._awaited = []
@@ -89,6 +96,7 @@ class DelegationMonitor(Component):
         self._expected = expected(config)
         zones, mx_names = self._expected
         subjects = {shown(zone.apex) for zone in zones} | {shown(mx.name) for mx in mx_names}
+        self._subjects = subjects
         self._active = tuple(each for each in self._active if each.subject in subjects)
         self._latest = self._latest._replace(findings=())
         rounds = self._run(config, settings.interval_seconds)
@@ -101,6 +109,7 @@ class DelegationMonitor(Component):
 
     async def _run(self, config: Config, interval_seconds: float) -> None:
         while True:
+            began = time.monotonic()
             try:
                 resolvers = await run_in_thread(resolvers_of, config)
                 report = report_of(await check_dns(self._expected, resolvers))
@@ -108,7 +117,7 @@ class DelegationMonitor(Component):
                 # A bug in one round must not end the monitoring unnoticed.
                 _log.exception("event=delegation_unchecked: please report this error")
                 report = Report(unchecked=(SkippedCheck("", "internal error", tuple(Code)),))
-            self._record(self._without_intended(report))
+            self._record(self._without_intended(report), began)
             if self._has_unconfirmed():
                 await asyncio.sleep(min(interval_seconds, _CONFIRM_SECONDS))
             elif self._active or self._awaited:
@@ -128,8 +137,9 @@ class DelegationMonitor(Component):
         faults = (each for each in report.findings if each.code is not Code.PRIVATE_ADDRESS)
         return report._replace(findings=tuple(f for f in faults if f.subject not in self._awaited))
 
-    def _record(self, report: Report) -> None:
-        active = confirmed(self._active, self._latest, report)
+    def _record(self, report: Report, began: float) -> None:
+        active = confirmed(self._active, self._suspected, report, began)
+        self._suspected = suspicions(self._suspected, report, time.monotonic())
         old_keys, new_keys = ({each.key for each in group} for group in (self._active, active))
         for finding in active:
             if finding.key not in old_keys:
@@ -150,6 +160,14 @@ class DelegationMonitor(Component):
         """Return whether all checks could run, and no finding still awaits confirmation."""
         is_incomplete = any(each.hides for each in self._latest.unchecked)
         return self._checked_at is not None and not is_incomplete and not self._has_unconfirmed()
+
+    def _undecided(self) -> Iterator[Key]:
+        """Yield the findings that are not ruled out, so that their alerts survive a restart."""
+        active = {each.key for each in self._active}
+        for key in product(sorted(self._subjects), MONITORED_CODES):
+            is_open = self._checked_at is None or key in self._suspected or self._latest.hides(key)
+            if is_open and key not in active:
+                yield key
 
     def _state(self) -> str:
         if self._active:
@@ -174,7 +192,10 @@ class DelegationMonitor(Component):
         problems = dict.fromkeys((each.subject, str(each.code)) for each in self._active)
         is_awaited = len(self._awaited) == len(self._expected.zones) > 0
         metrics = families(
-            tuple(problems), is_conclusive=self._is_conclusive(), is_awaited=is_awaited
+            tuple(problems),
+            tuple(self._undecided()),
+            is_conclusive=self._is_conclusive(),
+            is_awaited=is_awaited,
         )
         return FeatureStatus(
             {"delegation": entry}, concerns=tuple(self._concerns()), metrics=metrics

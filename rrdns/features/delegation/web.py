@@ -7,15 +7,19 @@ from rrdns.web.feature_status import FeatureMetric
 
 def families(
     problems: Sequence[tuple[str, str]] = (),
+    undecided: Sequence[tuple[str, str]] = (),
     *,
     is_conclusive: bool = False,
     is_awaited: bool = False,
 ) -> tuple[FeatureMetric, ...]:
-    """Return the metric families; each of `problems` is a name and a finding's code."""
+    """Return the metric families; `problems` and `undecided` have names and findings' codes."""
     return (
         FeatureMetric("rrdns_delegation_problem", "gauge",
             "1 for each confirmed finding about a zone's delegation or an MX name.",
             ("name", "code"), lambda: [(labels, 1) for labels in problems]),
+        FeatureMetric("rrdns_delegation_unchecked", "gauge",
+            "1 for each finding that the last check could neither confirm nor rule out.",
+            ("name", "code"), lambda: [(labels, 1) for labels in undecided]),
         FeatureMetric("rrdns_delegation_checked", "gauge",
             "Whether the last check of the delegation was conclusive.",
             (), lambda: [((), int(is_conclusive))]),

@@ -31,6 +31,6 @@ def test_only_zones_and_names_that_mail_depends_on_are_expected(tmp_path):
         ExpectedZone(from_text("example.net."), own),
     ]
     assert mx == (
-        ExpectedMx(mx1, (A,), frozenset({"192.0.2.11"})),
+        ExpectedMx(mx1, (A,), frozenset({"192.0.2.11"}), ttl_seconds=60),
         ExpectedMx(from_text("backup.example.org.")),
     )

@@ -105,6 +105,13 @@ def test_an_mx_name_must_resolve_to_nodes(resolution, results):
     assert summary([judge_mx(ExpectedMx(APEX, addresses=ADDRESSES), resolution)]) == results
 
 
+@pytest.mark.parametrize(("ttl_seconds", "cached_seconds"), [(5, 60), (200, 200), (3600, 0)])
+def test_an_unknown_address_with_a_short_ttl_may_be_a_former_node(ttl_seconds, cached_seconds):
+    resolution = Resolution(frozenset({"192.0.2.9"}), ttl_seconds=ttl_seconds)
+    finding = judge_mx(ExpectedMx(APEX, addresses=ADDRESSES, ttl_seconds=60), resolution)
+    assert finding.cached_seconds == cached_seconds
+
+
 def test_private_addresses_get_a_warning():
     mx = judge_mx(ExpectedMx(APEX), Resolution(frozenset({"192.0.2.1", "10.0.0.1"})))
     zone = judge_zone(ZONE, ObservedZone(PARENT, (FIRST, Server(NS2, "fd00::53"))))

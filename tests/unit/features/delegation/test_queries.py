@@ -9,8 +9,8 @@ from support.servers.fake_resolver import FakeResolver, fake_resolver
 
 from rrdns.features.delegation import queries
 from rrdns.features.delegation.expected import Expected, ExpectedMx, ExpectedZone
-from rrdns.features.delegation.observed import Referral
-from rrdns.features.delegation.report import Finding, SkippedCheck
+from rrdns.features.delegation.observed import Referral, Resolution
+from rrdns.features.delegation.report import Finding, PassedCheck, SkippedCheck
 from rrdns.model.names import from_text
 
 EXPECTED = Expected((), (ExpectedMx(from_text("mx1.test.")),))
@@ -50,3 +50,16 @@ async def test_the_parent_must_refer_address_queries_too(monkeypatch, left_over)
         monkeypatch.setattr(queries, "PORT", server.endpoint.port)
         parent = await queries._Observer(zones)._parent(ExpectedZone(host, nameservers, (host,)))
     assert parent.own_answers == (("127.0.0.1",) if left_over else ())
+
+
+@pytest.mark.parametrize(
+    ("at_peer", "kind"),
+    [((60, {"192.0.2.32"}), PassedCheck), ((60, {"192.0.2.31"}), Finding), (None, Finding)],
+)
+async def test_a_node_that_only_a_peer_has_is_no_fault(monkeypatch, at_peer, kind):
+    mx = EXPECTED.mx[0]._replace(addresses=frozenset({"192.0.2.31"}), peers=("a peer",))
+    resolved = AsyncMock(return_value=Resolution(frozenset({"192.0.2.32"})))
+    monkeypatch.setattr(queries._Observer, "_resolve", resolved)
+    monkeypatch.setattr(queries, "listed", AsyncMock(return_value=at_peer))
+    (result,) = await queries._Observer(SimpleNamespace(dns_client=None)).check_mx(mx)
+    assert type(result) is kind

@@ -10,6 +10,7 @@ from rrdns.features.delegation.report import (
     document,
     line,
     report_of,
+    suspicions,
 )
 
 LOST = Finding(Code.NOT_DELEGATED, "mx1.test", "no NS records", "Add them.")
@@ -32,15 +33,24 @@ def test_results_are_grouped_and_causes_come_first():
 
 def test_a_finding_needs_two_rounds_and_ends_after_one():
     reworded = LOST._replace(text="other words")
-    assert confirmed((), Report(), Report((LOST,))) == ()
-    assert confirmed((), Report((LOST,)), Report((reworded, UNRESOLVED))) == (reworded,)
-    assert confirmed((LOST,), Report((LOST,)), Report()) == ()
+    suspected = suspicions({}, Report((LOST,)), 0.0)
+    assert confirmed((), {}, Report((LOST,)), 0.0) == ()
+    assert confirmed((), suspected, Report((reworded, UNRESOLVED)), 10.0) == (reworded,)
+    assert confirmed((LOST,), suspected, Report(), 10.0) == ()
+
+
+def test_a_finding_is_not_confirmed_from_the_same_cache_entry():
+    latest = Report((Finding(Code.MX_WRONG_ADDRESS, "mx1.test", "", "", cached_seconds=60),))
+    suspected = suspicions(suspicions({}, latest, 100.0), latest, 150.0)
+    assert confirmed((), suspected, latest, 160.0) == ()
+    assert confirmed((), suspected, latest, 161.0) == latest.findings
+    assert suspicions(suspected, Report(), 160.0) == {}
 
 
 def test_a_finding_stays_only_while_its_own_check_cannot_run():
     def after(subject, *codes):
         latest = Report(unchecked=(SkippedCheck(subject, "no reply", codes),))
-        return confirmed((LOST, UNRESOLVED), Report(), latest)
+        return confirmed((LOST, UNRESOLVED), {}, latest, 0.0)
 
     assert after("", *Code) == (LOST, UNRESOLVED)
     assert after("mx1.test", Code.MX_UNRESOLVED) == (UNRESOLVED,)

@@ -1,0 +1,58 @@
+"""The monitor's alerts resolve when their own check passes, whatever other checks do."""
+
+from contextlib import AsyncExitStack
+from dataclasses import replace
+from types import SimpleNamespace
+
+from support.waiting import until
+from support.worlds.configurations import load_text
+from support.worlds.views import make_view
+
+from rrdns.features.alerts import messages
+from rrdns.features.delegation import service
+from rrdns.features.delegation.report import Code, Finding, SkippedCheck
+
+CONFIGURATION = """\
+nodes: {filter1: 192.0.2.11}
+delegated: {nameservers: [ns1.example.com], hosts: [mx1.example.com, mx2.example.com]}
+monitor_delegation: {resolver: 192.0.2.3, interval: 1s}
+"""
+LAME = Finding(Code.NS_LAME, "mx1.example.com", "REFUSED", "")
+
+
+async def test_only_its_own_skipped_check_keeps_an_alert(tmp_path, monkeypatch):
+    results = [LAME]
+
+    async def check_dns(*_):
+        return list(results)
+
+    monkeypatch.setattr(service, "check_dns", check_dns)
+    monkeypatch.setattr(service, "_CONFIRM_SECONDS", 0.01)
+    monkeypatch.setattr(service, "_BROKEN_SECONDS", 0.01)
+    monkeypatch.setattr(messages, "_FIRST_SECONDS", 0.0)
+    publisher = SimpleNamespace(config=load_text(tmp_path, CONFIGURATION))
+    directory = SimpleNamespace(file=lambda _: None)
+    monitor, conditions = service.DelegationMonitor(publisher, directory), messages.Conditions()
+
+    def evaluated(of, active=()):
+        return conditions.evaluate(replace(make_view(), features=(of.status(),)), active)
+
+    def state():
+        return monitor.status().keys["delegation"]["state"]
+
+    async with AsyncExitStack() as stack:
+        await monitor.start(stack)
+        await until(lambda: state() == "broken")
+        (alert,) = evaluated(monitor).values
+        results[:] = [SkippedCheck("mx2.example.com", "no reply", (Code.NS_LAME,))]
+        await until(lambda: state() == "unchecked")
+        values, unsure = evaluated(monitor, [alert])
+        assert alert not in {*values, *unsure}
+
+        # After a restart, the finding is unknown until its check has run.
+        results[:] = [SkippedCheck("mx1.example.com", "no reply", (Code.NS_LAME,))]
+        monitor = service.DelegationMonitor(publisher, directory)
+        await monitor.start(stack)
+        assert evaluated(monitor, [alert]).unsure == {alert}
+        await until(lambda: state() == "unchecked")
+        assert evaluated(monitor, [alert]).unsure == {alert}
