@@ -14,7 +14,7 @@ from rrdns.web.documents import NodeEntry
 from rrdns.web.node_labels import finding, warning_texts
 from rrdns.web.status import node_entry
 from rrdns.web.view import TargetUse, View, conditions
-from rrdns.web.words import age_text, hold_end_text, left_text, result_text, tested_text
+from rrdns.web.words import age_text, hold_end_text, left_text, result_text, tested_text, votes_text
 
 _NODE_KEYS: Final = (
     "state",
@@ -80,6 +80,8 @@ def _why(use: TargetUse, node: NodeEntry, reason: AddressReason, now: float) -> 
         yield "never checked"
     elif drain is None and node["condition"] is not Condition.PENDING:
         yield f"{_VERDICTS[node['probed']['state']]} for {age_text(now - node['probed']['since'])}"
+    if _is_outvoted(node):
+        yield f"the cluster outvotes this server ({votes_text(node['votes'])})"
     if last := deciding_result(node):
         # Selection has named a flap hold already.
         why = Cause(result_text(last)) if node["condition"] is Condition.HELD_OUT else finding(node)
@@ -91,3 +93,12 @@ def _why(use: TargetUse, node: NodeEntry, reason: AddressReason, now: float) -> 
     yield from warning_texts(node)
     if hold := node["held_out"]:
         yield Cause(f"held out {hold_end_text(hold, now)}", Past.DOUBT).with_advice(node["node"])
+
+
+def _is_outvoted(node: NodeEntry) -> bool:
+    """Return whether the cluster keeps an address that this server's checks call down.
+
+    `finding` describes the opposite case, an address that the cluster has voted down.
+    """
+    is_kept = node["override"] is None and node["state"] != "down"
+    return is_kept and bool(node["failed"]) and "votes" in node

@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from typing import Final, NamedTuple
 
 from rrdns.model.conditions import Condition, Filtering
-from rrdns.model.targets import Caution, Reason, Sample
+from rrdns.model.targets import CONTROL, Caution, Reason, Sample
 from rrdns.web.causes import has_warning
 from rrdns.web.documents import NodeEntry
 from rrdns.web.words import STEPS
@@ -16,6 +16,8 @@ from rrdns.web.words import STEPS
 # The steps of an SMTP session in reverse order. Passing one of the first two proves that the node
 # accepts mail.
 _STEPS: Final = ("rcpt", "mail", "starttls", "ehlo", "banner", "tcp")
+# With these codes, Postfix defers an unknown address, and a domain that it does not relay for.
+_SOFT_REFUSALS: Final = (450, 454)
 
 
 class Flow(NamedTuple):
@@ -82,11 +84,31 @@ def _without_working_nodes(entries: Sequence[NodeEntry], returned: Sequence[Node
         # Do not claim that the nodes are down: a firewall that drops port 25 from this server
         # causes the same timeouts, and is at least as common.
         return "Cannot tell whether mail flows: no node answers the checks from this server"
+    if is_envelope_unknown(entries):
+        return "Cannot tell whether mail flows: no node accepts the checks' sender or recipient"
     if any(each["works"] for each in entries):
         return "Mail does not flow: every node in the answers is down, and the others are drained"
     return (
         f"Mail does not flow: {f'all {total} nodes are' if total > 1 else 'the only node is'} down"
     )
+
+
+def is_envelope_unknown(entries: Sequence[NodeEntry]) -> bool:
+    """Return whether the nodes may be down only because they do not know the checks' addresses.
+
+    Then none works or has ever accepted a test message, and one in DNS refuses the addresses.
+    """
+    if any(each["works"] or CONTROL in each["accepted_before"] for each in entries):
+        return False
+    return any(each["in_rotation"] and _refuses_envelope(each) for each in entries)
+
+
+def _refuses_envelope(entry: NodeEntry) -> bool:
+    last = entry["last"]
+    if not entry["has_recipient"] or last is None or last["phase"] not in ("mail", "rcpt"):
+        return False
+    code = last["code"] or 0
+    return code >= 500 or code in _SOFT_REFUSALS
 
 
 def _is_connect_timeout(entry: NodeEntry) -> bool:

@@ -50,6 +50,7 @@ def headline(document: Status, now: float) -> Headline:
         concerns += filters.partly_down([each for each in machines if not each.is_down])
         concerns += [] if is_blind and concerns else filters.unchecked(nodes)
         concerns += filters.blocked(nodes)
+        concerns += filters.refused_envelope(nodes)
     concerns += filters.overruled(nodes)
     concerns += filters.pending(nodes, now)
     concerns += filters.differences(nodes)
@@ -175,6 +176,8 @@ def _signed_zones(document: Status) -> Iterator[Concern]:
 
 
 def _unhealthy_hosts(hosts: Sequence[HostEntry]) -> Iterator[Concern]:
+    # The lines about the drained nodes say enough.
+    hosts = [host for host in hosts if not host.get("drained")]
     # A host that fails open is also marked as degraded; report it only as failing open.
     failing = [host for host in hosts if host["failopen"]]
     degraded = [host for host in hosts if host["degraded"] and not host["failopen"]]

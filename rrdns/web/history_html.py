@@ -11,7 +11,8 @@ from rrdns.web.history import columns, entry
 from rrdns.web.html_table import html_table, state_html
 
 LEGEND: Final = (
-    '<p class="legend soft"><span><i class="up"></i> up</span> <span><i class="down"></i> down'
+    '<p class="legend soft"><span><i class="tested"></i> up now, filter tested</span>'
+    ' <span><i class="up"></i> up</span> <span><i class="down"></i> down'
     '</span> <span><i class="forced"></i> drained or overridden</span> <span><i class="unknown">'
     "</i> held out or not checked</span> <span><i></i> no data</span></p>\n"
 )

@@ -3,6 +3,8 @@
 They are built from the API's JSON, as in `headline`.
 """
 
+import math
+import re
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import islice
@@ -14,6 +16,7 @@ from rrdns.model.targets import CONTROL, Caution, Reason
 from rrdns.web.causes import Cause, Past, agent_drain, cause, has_warning, warnings_of
 from rrdns.web.concerns import Concern, Level
 from rrdns.web.documents import NodeEntry, ResultEntry, Status
+from rrdns.web.flow import is_envelope_unknown
 from rrdns.web.words import age_text, hold_end_text, result_text, since_text
 
 SHOWN = 3
@@ -59,8 +62,14 @@ class _Remark(NamedTuple):
     cause: Cause
 
 
-def _with_subject(names: Sequence[str], why: Cause) -> str:
+def _in_order(names: Iterable[str]) -> list[str]:
+    """Sort names as people do, so that filter2 comes before filter10."""
+    return sorted(names, key=lambda name: re.sub(r"\d+", lambda digits: digits[0].zfill(20), name))
+
+
+def _with_subject(nodes: Iterable[str], why: Cause) -> str:
     """Put the names before a text, and make its verb agree if it begins with one."""
+    names = _in_order(nodes)
     subject, text = abridged(names, SHOWN), why.with_advice(*names)
     verb, _, rest = text.partition(" ")
     if verb not in _PLURALS:
@@ -77,10 +86,10 @@ def _grouped(remarks: Iterable[tuple[str, _Remark]], rest: str) -> Iterator[Conc
     for name, remark in sorted(remarks, key=lambda each: -each[1].level):
         nodes.setdefault(remark, {})[name] = None
     for (level, why), names in islice(nodes.items(), SHOWN):
-        yield Concern(level, _with_subject([*names], why))
+        yield Concern(level, _with_subject(names, why))
     if hidden := [*nodes][SHOWN:]:
         names = {name: None for remark in hidden for name in nodes[remark]}
-        yield Concern(hidden[0].level, f"{rest}: {abridged([*names], SHOWN)}")
+        yield Concern(hidden[0].level, f"{rest}: {abridged(_in_order(names), SHOWN)}")
 
 
 def _because(words: str, entries: Iterable[NodeEntry]) -> Cause:
@@ -206,8 +215,8 @@ def _contrast(
     kept = dict.fromkeys(each["node"] for each in failing)
     others = dict.fromkeys(each["node"] for each in passing if each["node"] not in kept)
     if kept and others:
-        first = _with_subject([*others], Cause(passes))
-        second = _with_subject([*kept], Cause(fails))
+        first = _with_subject(others, Cause(passes))
+        second = _with_subject(kept, Cause(fails))
         yield Concern(Level.WARNING, f"the nodes differ: {first}, but {second}")
 
 
@@ -222,20 +231,16 @@ def full(nodes: Iterable[NodeEntry]) -> Iterator[Concern]:
         yield Concern(Level.WARNING, text)
 
 
-def flapping(nodes: Iterable[NodeEntry], now: float) -> Iterator[Concern]:
+def flapping(nodes: Sequence[NodeEntry], now: float) -> Iterator[Concern]:
     """Yield the nodes that fail again and again, and until when flap damping holds them out."""
-    entries: dict[str, NodeEntry] = {}
-    for entry in nodes:
-        if entry["held_out"] or (entry["flapping"] and entry["node"] not in entries):
-            entries[entry["node"]] = entry
-    for name, entry in islice(entries.items(), SHOWN):
-        text = f"{name} is flapping"
-        if hold := entry["held_out"]:
-            text += f", and held out {hold_end_text(hold, now)}"
-            text = Cause(text, Past.DOUBT).with_advice(name)
-        yield Concern(Level.WARNING, text)
-    if len(entries) > SHOWN:
-        yield Concern(Level.WARNING, f"{len(entries)} nodes in total are flapping")
+    holds = {one["node"]: hold for one in nodes if (hold := one["held_out"])}
+    if holds:
+        last = max(holds.values(), key=lambda hold: hold["until"] or math.inf)
+        text = f"is flapping, and held out{', the last' if len(holds) > 1 else ''}"
+        why = Cause(f"{text} {hold_end_text(last, now)}", Past.DOUBT)
+        yield Concern(Level.WARNING, _with_subject(holds, why))
+    if others := {one["node"] for one in nodes if one["flapping"]} - holds.keys():
+        yield Concern(Level.WARNING, _with_subject(others, Cause("is flapping")))
 
 
 def _since(of: Filter) -> float:
@@ -312,6 +317,16 @@ def refused_greeting(nodes: Sequence[NodeEntry]) -> str:
             " host name that resolves to this machine"
         )
     return ""
+
+
+def refused_envelope(nodes: Sequence[NodeEntry]) -> Iterator[Concern]:
+    """Yield advice if the checks' sender or recipient has never been accepted by any node."""
+    if is_envelope_unknown(nodes):
+        text = (
+            "if real mail arrives, make all nodes accept the checks' `sender` and `recipient`, or"
+            " remove these settings until then: the first node that accepts them gets all the mail"
+        )
+        yield Concern(Level.CRITICAL, text)
 
 
 def blocked(nodes: Sequence[NodeEntry]) -> Iterator[Concern]:

@@ -214,7 +214,7 @@ def _node(entry: NodeEntry, history: History, now: float) -> Sequence[str]:
         age_text(now - entry["since"]),
         # The last minute stays red after an outage, so the strip ends with the present state.
         f'<span class="now {state_tone(entry)}">{strip}</span>',
-        "<br>".join(_checks(entry, now)) + _timings(entry),
+        "<br>".join(_checks(entry, now)),
     )
 
 
@@ -243,22 +243,22 @@ def _checks(entry: NodeEntry, now: float) -> Iterator[str]:
     warnings = [
         f'<span class="remark unknown">{escape(each)}</span>' for each in warning_texts(entry)
     ]
-    last, why = deciding_result(entry), finding(entry)
-    if last is not None:
-        why = why.followed_by(f" ({age_text(now - last['at'])}\u00a0ago)")
-    text = escape(why.with_advice(entry["node"]))
+    text = _finding(entry, now)
     yield from [*warnings, text] if entry["condition"] is Condition.UP else [text, *warnings]
     if passed := passed_text(entry):
         yield f'<span class="phases">{escape(passed)}</span>'
 
 
-def _timings(entry: NodeEntry) -> str:
-    last = deciding_result(entry)
-    phases = " · ".join(
-        f"{phase}\u00a0{1000 * took:.0f}\u00a0ms"
-        for phase, took in (last["seconds"] if last else {}).items()
-    )
-    return f'<span class="phases timings">{escape(phases)}</span>'
+def _finding(entry: NodeEntry, now: float) -> str:
+    """Return the deciding result with its duration and age; a tooltip has each phase's duration."""
+    last, why = deciding_result(entry), finding(entry)
+    if last is None:
+        return escape(why.with_advice(entry["node"]))
+    seconds = last["seconds"]
+    took = f"{1000 * sum(seconds.values()):.0f}\u00a0ms, " if seconds else ""
+    why = why.followed_by(f" ({took}{age_text(now - last['at'])}\u00a0ago)")
+    phases = ", ".join(f"{phase} {1000 * each:.0f} ms" for phase, each in seconds.items())
+    return f'<span title="{escape(phases)}">{escape(why.with_advice(entry["node"]))}</span>'
 
 
 def _clock(at: float) -> str:

@@ -25,11 +25,12 @@ _RESULTS: Mapping[str, str] = {
     Reason.OK: "ok",
     Reason.LOCAL: "this server could not send the check",
     Reason.RATE_LIMITED: "the checks are rate-limited",
-    Reason.GREYLISTED: "the checks are greylisted",
     Reason.AGENT_DOWN: "reported down by its agent",
     Reason.AGENT_DRAIN: "drained by its agent",
     Reason.COMMAND_FAILED: "the command check failed",
 }
+# rspamd sends this reply both when it greylists and when a scanner, such as clamd, has failed.
+_AMBIGUOUS_DEFERRAL = "4.7.1 Try again later"
 _TIMEOUTS = (Reason.TIMEOUT, Reason.STALLS)
 _CONNECT_FAILURES: Mapping[str, str] = {
     Reason.TIMEOUT: "connection timed out",
@@ -38,7 +39,6 @@ _CONNECT_FAILURES: Mapping[str, str] = {
 # What precedes a warning's text. The text of any other warning is a sentence already.
 _WARNINGS: Mapping[str, str] = {
     Caution.RATE_LIMITED: _RESULTS[Reason.RATE_LIMITED],
-    Caution.GREYLISTED: _RESULTS[Reason.GREYLISTED],
     Caution.INCONCLUSIVE: "a check cannot tell",
     Caution.SLOW: "the transaction check is slow",
     Caution.AGENT_UNREACHABLE: "the agent cannot be reached",
@@ -95,6 +95,8 @@ def reply_text(last: ResultEntry) -> str:
     reason, reply = last["result"], " ".join(map(str, filter(None, (last["code"], last["text"]))))
     if reason == Reason.UNFILTERED:
         return str(last["text"])
+    if reason == Reason.GREYLISTED:
+        return _greylisting_text(reply)
     if reason in _RESULTS:
         return _with_detail(_RESULTS[reason], reply)
     if reason == Reason.INCONCLUSIVE and not last["phase"]:
@@ -103,6 +105,13 @@ def reply_text(last: ResultEntry) -> str:
     return (
         f"its milter (the filter) is probably not running: {text}" if last["dead_milter"] else text
     )
+
+
+def _greylisting_text(reply: str) -> str:
+    words = "the checks are greylisted"
+    if reply.endswith(_AMBIGUOUS_DEFERRAL):
+        words += ", or the filter's virus scanner is down"
+    return _with_detail(words, reply)
 
 
 def _smtp_text(last: ResultEntry, reply: str) -> str:
@@ -141,6 +150,8 @@ def warning_text(warning: WarningEntry, last: ResultEntry | None = None) -> str:
     # Such a warning only repeats the result in codes, unless it compares it with the node's past.
     if last and last["result"] == warning["warning"] and not last["by_memory"]:
         return result_text(last)
+    if warning["warning"] == Caution.GREYLISTED:
+        return _greylisting_text(warning["text"])
     words = _WARNINGS.get(warning["warning"])
     return _with_detail(words, warning["text"]) if words else warning["text"]
 

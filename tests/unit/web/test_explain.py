@@ -1,11 +1,14 @@
 from dataclasses import replace
 
+import pytest
+from support.worlds.assessments import Assessed
 from support.worlds.views import UNIX_NOW, cluster, host, make_view, member
 
 from rrdns.model.snapshot import HostAnswer
 from rrdns.model.targets import Check, Override, Verdict
 from rrdns.selection.select import Overrides, select
 from rrdns.web.explain import explanation
+from rrdns.web.feature_status import FeatureStatus
 from rrdns.web.view import View
 from rrdns.web.words import age_text, left_text
 
@@ -76,3 +79,14 @@ def test_ages_are_in_their_largest_unit() -> None:
     assert [left_text(left) for left in (-1, 59, 60, 7199, 7200, 90061)] == [
         "0s", "59s", "1m", "1h59m", "2h", "1d1h",
     ]  # fmt: skip
+
+
+@pytest.mark.parametrize("is_outvoted", [True, False])
+def test_an_address_that_only_this_server_sees_down_names_the_vote(is_outvoted) -> None:
+    votes = {"ns1": "down", "ns2": "up", "ns3": "up" if is_outvoted else "down"}
+    view = replace(cluster(), features=(FeatureStatus(node_keys=lambda _: {"votes": votes}),))
+    if is_outvoted:
+        view = replace(view, assessments=dict.fromkeys(view.assessments, Assessed.UP))
+    lines = explanation(view, "mx1.example.com", "A")["text"]
+    named = [line for line in lines if "cluster outvotes this server (ns2, ns3 up; ns1" in line]
+    assert ["192.0.2.21" in line for line in named] == [True] * is_outvoted

@@ -15,7 +15,7 @@ OVERRIDE = {"reason": ""}
 def node(number, state="up", result="ok", **changes):
     return {
         "node": f"n{number}", "address": f"192.0.2.{number}", "state": state, "override": None,
-        "probed": {"state": state}, "last": {"result": result, "phase": "mail"},
+        "probed": {"state": state}, "last": {"result": result, "phase": "mail", "code": None},
         "in_rotation": True, "tested": MAIL if state == "up" else [],
         "failed": ["transaction"] if state == "down" else [], **changes,
     }  # fmt: skip

@@ -329,13 +329,50 @@ def test_full_and_flapping_nodes_are_named():
     assert line.flow.startswith("Mail flows: 3 of 5 nodes up,")
     assert [each.text for each in line.concerns] == [
         "overloaded (421), but kept in rotation because the other nodes are busy too: filter1",
-        "filter2 is flapping, and held out until 16:01:30 UTC (1m30s) if no check fails; if the"
-        " node works, run `rrdns node reset filter2`",
-        "filter3 is flapping, and held out until the other name servers consider it stable;"
-        " if the node works, run `rrdns node reset filter3`",
-        "filter4 is flapping",
-        "4 nodes in total are flapping",
+        "filter2, filter3 are flapping, and held out, the last until the other name servers"
+        " consider it stable; if the node works, run `rrdns node reset filter2`, `rrdns node reset"
+        " filter3`",
+        "filter4, filter5 are flapping",
     ]
+    (concern,) = headline({"nodes": nodes[1:2], "hosts": [], **WELL}, NOW).concerns
+    assert concern.text.startswith("filter2 is flapping, and held out until 16:01:30 UTC (1m30s)")
+
+
+def test_nodes_are_named_in_the_order_of_their_numbers():
+    nodes = [node(number, "down", since=NOW - 600 + number / 100) for number in (2, 10, 3)]
+    line = headline({"nodes": [*nodes, *map(node, (4, 5, 6))], "hosts": [], **WELL}, NOW)
+    assert line.concerns[0].text.startswith("filter2, filter3, filter10 are down since")
+
+
+@pytest.mark.parametrize(("changes", "level"), [({}, CRITICAL), ({"drained": True}, OK)])
+def test_a_host_that_only_drains_have_degraded_is_no_problem(changes, level):
+    hosts = [host(1), host(1, "ipv6", degraded=True, **changes)]
+    assert headline({"nodes": [node(1)], "hosts": hosts, **WELL}, NOW).level is level
+
+
+@pytest.mark.parametrize(
+    ("phase", "code", "changes", "is_unknown"),
+    [
+        ("rcpt", 550, {}, True),
+        ("rcpt", 454, {}, True),
+        ("mail", 450, {}, True),
+        ("rcpt", 451, {}, False),
+        ("message", 550, {}, False),
+        ("rcpt", 550, {"accepted_before": ["control"]}, False),
+        ("rcpt", 550, {"has_recipient": False}, False),
+    ],
+)
+def test_nodes_may_not_know_the_checks_addresses_yet(phase, code, changes, is_unknown):
+    refusal = last("refuses_mail", phase, "no", code)
+    nodes = [node(number, "down", last=refusal, **changes) for number in (1, 2)]
+    line = headline({"nodes": nodes, "hosts": [], **WELL}, NOW)
+    assert line.level is CRITICAL
+    assert line.flow == (
+        "Cannot tell whether mail flows: no node accepts the checks' sender or recipient"
+        if is_unknown
+        else "Mail does not flow: all 2 nodes are down"
+    )
+    assert any("gets all the mail" in each.text for each in line.concerns) is is_unknown
 
 
 def test_the_servers_own_faults_come_first_and_once() -> None:

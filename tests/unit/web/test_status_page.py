@@ -83,8 +83,9 @@ def test_it_shows_nodes_hosts_and_timings() -> None:
     text = read(cluster()).text
     assert "server2 primary 192.0.2.21:25 down not in rotation" in text
     assert "[2001:db8::21]:25 down in rotation" in text
-    assert "sent no greeting in time (2s ago) connect 4 ms · banner 10000 ms" in text
-    assert "ok: 250 mx ready (2s ago) connect 1 ms · ehlo 2 ms" in text
+    assert "sent no greeting in time (10004 ms, 2s ago)" in text
+    assert "ok: 250 mx ready (3 ms, 2s ago)" in text
+    assert ("span", {"title": "connect 1 ms, ehlo 2 ms"}) in read(cluster()).tags
     assert "not checked yet" in text
     assert "mx1.example.com 192.0.2.11 server1 left out: 192.0.2.21" in text
     assert "domains served 1" in text
@@ -179,7 +180,8 @@ def test_nothing_from_outside_becomes_markup() -> None:
     refused = replace(view.reload, last_successful=False, last_error=evil)
     reader = read(replace(view, reload=refused))
     assert sum(tag == "script" for tag, _ in reader.tags) == 1
-    assert reader.text.count("alert(") == 9
+    assert reader.text.count("alert(") == 8
+    assert sum("alert(" in attributes.get("title", "") for _, attributes in reader.tags) == 1
 
 
 def test_of_very_many_nodes_the_unhealthy_ones_are_shown() -> None:

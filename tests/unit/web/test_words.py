@@ -68,6 +68,11 @@ def result(reason, phase=None, code=None, text=None, check="fast"):
         (result("local", "connect", None, "No buffer space"),
          "this server could not send the check: No buffer space"),
         (result("greylisted", "rcpt", 450, "Wait"), "the checks are greylisted: 450 Wait"),
+        (
+            result("greylisted", "message", 451, "4.7.1 Try again later"),
+            "the checks are greylisted, or the filter's virus scanner is down: 451 4.7.1 Try again"
+            " later",
+        ),
         (result("unfiltered", "message", 250, "accepted test spam"), "accepted test spam"),
         (result("agent_drain", text="kernel update"), "drained by its agent: kernel update"),
         (result("inconclusive", "mail", 550, "No", "transaction"),
