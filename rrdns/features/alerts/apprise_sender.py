@@ -5,21 +5,26 @@ server no memory and can be killed. The request is JSON on standard input, becau
 would show the URL to all users. After a failure, the last line of standard error is a `Failure`.
 """
 
-import errno
 import json
 import logging
 import os
 import re
 import smtplib
-import socket
 import ssl
 import sys
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from hashlib import sha256
 from importlib import import_module
+from threading import Timer
+from traceback import walk_stack, walk_tb
+from types import FrameType
 from typing import Any, NamedTuple
 
-_NOT_CONNECTED = (errno.ECONNREFUSED, errno.EHOSTUNREACH, errno.ENETUNREACH)
+# The HTTP statuses of a receiver that is unavailable.
+TRY_LATER = frozenset({408, 425, 429, 502, 503, 504})
+# The functions of socket, smtplib and urllib3 that run before anything is sent. The error alone
+# does not tell: a connection attempt and the wait for a reply end with the same timeout.
+_CONNECTING = frozenset({"connect", "create_connection"})
 # The requests that find a Matrix or Bluesky server, or a recipient's OpenPGP key. Nostr's is left
 # out, because its specification forbids redirects.
 _DISCOVERY = re.compile(
@@ -51,6 +56,7 @@ class _Log(logging.Handler):
         super().__init__()
         self.warnings: list[str] = []
         self.errors: list[OSError] = []
+        self.was_connecting = False
         logger = logging.getLogger("apprise")
         logger.handlers, logger.propagate = [self], False
         logger.setLevel(logging.DEBUG)
@@ -61,10 +67,19 @@ class _Log(logging.Handler):
         if record.levelno in (logging.WARNING, logging.ERROR):
             self.warnings.append(record.getMessage())
         error = sys.exception()
-        while error is not None and error.__context__ is not None:
+        frames: list[tuple[FrameType, int]] = []
+        while error is not None:
+            frames += walk_tb(error.__traceback__)
+            if error.__context__ is None:
+                break
             error = error.__context__
         if isinstance(error, OSError):
             self.errors.append(error)
+            self.was_connecting = _is_connecting(frames)
+
+
+def _is_connecting(frames: Iterable[tuple[FrameType, int]]) -> bool:
+    return any(frame.f_code.co_name in _CONNECTING for frame, _ in frames)
 
 
 def _service(url: str) -> Any:
@@ -131,14 +146,21 @@ def send(url: str, subject: str, text: str, delivered: list[str]) -> Failure | N
     # Apprise's services call these for each recipient, but its own record ends with the process.
     service.is_delivered = lambda recipient, **_: digest(recipient) in delivered
     service.mark_delivered = lambda recipient, **_: delivered.append(digest(recipient))
-    # Truncate the text to the service's size limit, because most services refuse a longer one. For
-    # a service without titles, leave room for the subject, which then goes into the body.
-    room = service.body_maxlen - (0 if service.title_maxlen > 0 else len(subject) + 20)
     log.errors.clear()
-    if Apprise(service).notify(text[: max(room, 1)], subject, body_format=NotifyFormat.TEXT):
+    body = text[: _room(service, subject)]
+    if Apprise(service).notify(body, subject, body_format=NotifyFormat.TEXT):
         return None
     failure = _failure(log, delivered)
     return failure._replace(cause=f"{service.service_name}: {failure.cause}")
+
+
+def _room(service: Any, subject: str) -> int:
+    """Return how many characters of text fit: most services refuse a message that is too long."""
+    limit: int = service.body_maxlen
+    if service.title_maxlen > 0 and not service.overflow_amalgamate_title:
+        return max(limit, 1)
+    # The subject counts against the same limit, and so do markup and Discord's `ping`.
+    return max(limit - len(subject) - max(20, limit // 20), 1)
 
 
 def _failure(log: _Log, delivered: Sequence[str]) -> Failure:
@@ -161,10 +183,11 @@ def _failure(log: _Log, delivered: Sequence[str]) -> Failure:
         cause, is_unavailable = "TLS failed", True
     elif error is not None:
         cause = error.strerror or type(error).__name__
-        is_unavailable = isinstance(error, socket.gaierror) or error.errno in _NOT_CONNECTED
+        is_unavailable = log.was_connecting
     elif status := re.search(r"error=(\d{3})\b", detail):
         advice = ": configure the URL that it redirects to" if status[1][0] == "3" else ""
         cause = f"it answered {status[1]}{advice}"
+        is_unavailable = int(status[1]) in TRY_LATER
     return Failure(cause, detail, delivered, is_unavailable, is_final)
 
 
@@ -174,9 +197,30 @@ def _is_refused_for_good(error: OSError) -> bool:
     )
 
 
+def _give_up(seconds: float, delivered: Sequence[str]) -> None:
+    """Report a failure and exit, before the server kills this process and loses what it knows.
+
+    Apprise waits anew for each address of a relay that is switched off, and for each recipient. It
+    does so in a thread, which a normal exit would wait for.
+    """
+    stacks = map(walk_stack, sys._current_frames().values())  # noqa: SLF001 (it is documented)
+    is_unavailable = any(map(_is_connecting, stacks))
+    failure = Failure(f"no answer within {seconds:g} s", "", delivered, is_unavailable)
+    sys.stderr.write(f"{json.dumps(failure)}\n")
+    os._exit(1)
+
+
 if __name__ == "__main__":
     # Trust this machine's certificate authorities, as webhooks do, and not those of certifi.
     if authorities := ssl.get_default_verify_paths().cafile:
         os.environ.setdefault("REQUESTS_CA_BUNDLE", authorities)
-    result = send(**json.load(sys.stdin))
+    request = json.load(sys.stdin)
+    # After an upgrade, the server that starts this process may be an older one without a limit.
+    limit = request.pop("seconds", None)
+    timer = Timer(limit, _give_up, (limit, request["delivered"]))
+    timer.start()
+    try:
+        result = send(**request)
+    finally:
+        timer.cancel()
     sys.exit(result and json.dumps(result))

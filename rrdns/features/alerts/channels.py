@@ -23,7 +23,7 @@ from smtplib import SMTP, SMTPDataError, SMTPException, SMTPResponseException, S
 from typing import Any, Protocol, TypeVar
 from urllib.parse import unquote_to_bytes, urlsplit
 
-from rrdns.features.alerts.apprise_sender import Failure
+from rrdns.features.alerts.apprise_sender import TRY_LATER, Failure
 from rrdns.features.alerts.messages import chat, mail, one_line, without_mentions
 from rrdns.features.alerts.model import AlertSettings
 from rrdns.features.alerts.url_files import read_urls, read_webhook_url, without_secrets
@@ -43,6 +43,8 @@ PENDING_RECIPIENTS = "pendingRecipients"
 DELIVERED_RECIPIENTS = "deliveredRecipients"
 
 _SECONDS = 30.0
+# Apprise's process gives up by itself before it is killed.
+_APPRISE_SECONDS = 25.0
 _SMTP = ("localhost", 25)
 _SMTP_SECONDS = 10.0
 _NOT_TAKEN = "the local mail server (port 25) did not accept the message"
@@ -53,9 +55,7 @@ _SHOWN_CHARACTERS = 200
 _PLACES = "/usr/sbin:/usr/lib:/usr/local/sbin"
 _PRIVILEGED_HELPERS = ("postdrop", "nullmailer-queue")
 _APPRISE_SENDER = (sys.executable, "-P", "-m", "rrdns.features.alerts.apprise_sender")
-# HTTP statuses of a webhook: _TRY_LATER are temporary errors, and _MISCONFIGURED are errors that a
-# corrected token or URL would fix.
-_TRY_LATER = frozenset({408, 425, 429, 502, 503, 504})
+# The HTTP statuses of a webhook that a corrected token or URL would fix.
 _MISCONFIGURED = frozenset({401, 403, 404, 405, 407, 410})
 
 
@@ -224,6 +224,7 @@ def _mail(message: Document, recipients: Sequence[str], sender: str | None = Non
 
 def _send_by_smtp(message: Document, recipients: Sequence[str]) -> None:
     """Submit a mail on port 25, for when sendmail is missing or cannot gain its privileges."""
+    server = None
     try:
         server = SMTP(*_SMTP, socket.gethostname(), _SMTP_SECONDS)
         try:
@@ -239,7 +240,8 @@ def _send_by_smtp(message: Document, recipients: Sequence[str]) -> None:
             raise UnavailableError(text) from None
         raise (RefusedError if error.smtp_code >= 500 else HookError)(text) from None
     except SMTPException as error:
-        raise HookError(f"{_NOT_TAKEN}: {error}") from None
+        # A server that has not greeted cannot have received anything.
+        raise (HookError if server else UnavailableError)(f"{_NOT_TAKEN}: {error}") from None
     except OSError as error:
         text = f"no mail server answers at port 25 of this machine: {error.strerror or error}"
         kind = _NoServerError if isinstance(error, ConnectionRefusedError) else UnavailableError
@@ -334,6 +336,11 @@ class Page:
         from rrdns.features.domain_sources.http_client import request_options, via_proxy
         from rrdns.features.domain_sources.url import about_tls, reason_of, trust
 
+        async def note_connection(*_: object) -> None:
+            connected.set()
+
+        connected, trace = asyncio.Event(), aiohttp.TraceConfig()
+        trace.on_connection_create_end.append(note_connection)
         timeout = aiohttp.ClientTimeout(total=_SECONDS)
         via = via_proxy(self._url)
         try:
@@ -341,7 +348,9 @@ class Page:
             headers |= read_headers(self._headers_file)
             options = request_options(url, await trust(url))
             async with (
-                aiohttp.ClientSession(timeout=timeout, headers=headers) as session,
+                aiohttp.ClientSession(
+                    timeout=timeout, headers=headers, trace_configs=[trace]
+                ) as session,
                 session.post(json={**message, **chat(message)}, **options) as response,
             ):
                 status = f"{response.status} {responses.get(response.status, '')}".strip()
@@ -357,7 +366,8 @@ class Page:
         except FetchError as error:
             raise HookError(str(error)) from None
         except TimeoutError:
-            raise HookError(f"no answer within {_SECONDS:g} s{via}") from None
+            kind = HookError if connected.is_set() else UnavailableError
+            raise kind(f"no answer within {_SECONDS:g} s{via}") from None
         except aiohttp.ClientHttpProxyError as error:
             text = f"cannot be reached{via}: the proxy answered {error.status}"
             raise UnavailableError(text) from None
@@ -436,9 +446,11 @@ class Apprise:
         """
         subject, text = map(without_mentions, mail(message))
         delivered = message.get(DELIVERED_RECIPIENTS, ())
-        request = json.dumps({"url": url, "subject": subject, "text": text, "delivered": delivered})
+        request = {"url": url, "subject": subject, "text": text, "delivered": delivered}
         try:
-            await _run(_APPRISE_SENDER, request.encode())
+            await _run(
+                _APPRISE_SENDER, json.dumps(request | {"seconds": _APPRISE_SECONDS}).encode()
+            )
         except HookError as error:
             failure = Failure(str(error), error.detail)
             with suppress(ValueError, TypeError):
@@ -456,7 +468,7 @@ async def _read(read: Callable[[str], T], file: str) -> T:
 
 
 def _error_of_status(status: int) -> type[HookError]:
-    if status in _TRY_LATER:
+    if status in TRY_LATER:
         return UnavailableError
     return HookError if status >= 500 or status in _MISCONFIGURED else RefusedError
 

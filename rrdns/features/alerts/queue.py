@@ -13,7 +13,7 @@ import asyncio
 import contextlib
 import logging
 import time
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from typing import Any, NamedTuple
 
 from rrdns.features.alerts.channels import (
@@ -67,6 +67,33 @@ class _Entry:
 
 def _is_partly_delivered(entry: _Entry) -> bool:
     return PENDING_RECIPIENTS in entry.message
+
+
+def reassigned(
+    waiting: Mapping[str, Sequence[Message]], names: Collection[str]
+) -> dict[str, Sequence[Message]]:
+    """Return the waiting notifications of each channel, after the channels have become `names`.
+
+    New channels take over those of removed ones, because a broken channel is often replaced. If no
+    channel is new, the others have their own copies, and the notifications are logged and dropped.
+    """
+    has_successor = any(name not in waiting for name in names)
+    inherited: list[Message] = []
+    for name in sorted(waiting.keys() - names):
+        for message in waiting[name]:
+            whole = dict(message)
+            whole.pop(PENDING_RECIPIENTS, None)
+            whole.pop(DELIVERED_RECIPIENTS, None)
+            if not has_successor:
+                loss = _loss_text(message, "the channel was removed")
+                _log.error("event=alert_not_told hook=%s: %s", name, loss)
+            elif whole not in inherited:
+                inherited.append(whole)
+    return {name: waiting.get(name, inherited) for name in names}
+
+
+def _loss_text(message: Message, reason: str) -> str:
+    return f'dropped the notification "{mail(message)[0]}": {reason}'
 
 
 class AlertQueue:
@@ -208,8 +235,7 @@ class AlertQueue:
 
     def _drop(self, entry: _Entry, reason: str) -> None:
         self._entries.remove(entry)
-        subject, _ = mail(entry.message)
-        self._loss, self._loss_at = f'dropped the notification "{subject}": {reason}', time.time()
+        self._loss, self._loss_at = _loss_text(entry.message, reason), time.time()
         _log.error("event=alert_not_told hook=%s: %s", self._name, self._loss)
 
     def _show_error(self, latest: str | None) -> None:

@@ -24,7 +24,7 @@ from rrdns.features.alerts.lifecycle import (
 )
 from rrdns.features.alerts.messages import Conditions
 from rrdns.features.alerts.model import ALERTS, AlertSettings, Key
-from rrdns.features.alerts.queue import AlertQueue
+from rrdns.features.alerts.queue import AlertQueue, reassigned
 from rrdns.features.alerts.rules import TEST
 from rrdns.features.alerts.sharing import Sharing, sent_by_this_server
 from rrdns.features.alerts.status import AlertStatus, document
@@ -122,18 +122,19 @@ class Alerts(Component):
             task.cancel()
         self._tasks = []
         if self._settings == ALERTS.default:
+            reassigned(self._kept().waiting, ())
             self._alerts, self._queues = {}, {}
+            self._note_change()
             return
 
         kept = self._kept()
         if not self._queues and self._file is not None:
             kept = self._file.load()
-            self._note_change()
         self._alerts = kept.alerts
-        self._queues = {
-            name: AlertQueue(name, hook, kept.waiting.get(name, ()))
-            for name, hook in channels.hooks(self._settings)
-        }
+        hooks = dict(channels.hooks(self._settings))
+        waiting = reassigned(kept.waiting, hooks)
+        self._queues = {name: AlertQueue(name, hook, waiting[name]) for name, hook in hooks.items()}
+        self._note_change()
         self._tasks = [
             asyncio.create_task(self._poll_forever(Conditions()), name="alerts"),
             *(

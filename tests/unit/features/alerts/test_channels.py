@@ -3,11 +3,13 @@
 import asyncio
 import fcntl
 import json
+import socket
 import ssl
 import sys
 from base64 import b64decode
-from contextlib import nullcontext
+from contextlib import contextmanager, nullcontext
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
@@ -19,6 +21,7 @@ from support.machines.ports import free_port
 from support.stages.clocks import fast_forward
 from support.waiting import until
 
+from rrdns.features.alerts import apprise_sender
 from rrdns.features.alerts import channels as alerthooks
 from rrdns.features.alerts.channels import (
     DELIVERED_RECIPIENTS,
@@ -445,6 +448,74 @@ async def test_apprise_sends_through_a_relay_with_a_login(
         relay.stop()
     assert "5.7.8" in error.value.detail
     assert mails == [["ops@example.net"]]
+
+
+@pytest.mark.parametrize(("status", "kind"), [(503, UnavailableError), (500, HookError)])
+async def test_apprise_waits_for_a_receiver_that_is_unavailable(tmp_path, status, kind) -> None:
+    async def fail(_):
+        return web.Response(status=status)
+
+    runner, url = await _page(fail)
+    (tmp_path / "urls").write_text(url.replace("http", "json"))
+    try:
+        with pytest.raises(HookError, match=f"it answered {status}") as error:
+            await Apprise(str(tmp_path / "urls")).send(MESSAGE)
+    finally:
+        await runner.cleanup()
+    assert error.type is kind
+
+
+@contextmanager
+def switched_off():
+    """Yield a local port at which connection attempts time out, because its backlog is full."""
+    with socket.create_server(("127.0.0.1", 0), backlog=0) as listener:
+        address = listener.getsockname()
+        with socket.create_connection(address):
+            yield address[1]
+
+
+@pytest.mark.parametrize(
+    "url",
+    ["json://127.0.0.1:{}?cto=0.1", "mailto://127.0.0.1:{}?from=a@a.test&to=b@b.test&cto=0.1"],
+)
+async def test_apprise_waits_for_a_machine_that_is_switched_off(tmp_path, url) -> None:
+    with switched_off() as port:
+        (tmp_path / "urls").write_text(url.format(port))
+        with pytest.raises(UnavailableError):
+            await Apprise(str(tmp_path / "urls")).send(MESSAGE)
+
+
+async def test_apprise_reports_a_connection_attempt_that_outlasts_it(tmp_path, monkeypatch) -> None:
+    # The time limit begins with the connection attempt, so that slow imports do not use it up.
+    start_late = f"""
+import runpy, threading
+start, timers = threading.Timer.start, []
+threading.Timer.start = lambda timer: timers.append(timer)
+sys.addaudithook(lambda event, _: event == "socket.connect" and start(timers.pop()))
+runpy.run_module("{apprise_sender.__name__}", run_name="__main__")"""
+    monkeypatch.setattr(alerthooks, "_APPRISE_SENDER", python(f"pass{start_late}"))
+    monkeypatch.setattr(alerthooks, "_APPRISE_SECONDS", 0.1)
+    with switched_off() as port:
+        (tmp_path / "urls").write_text(f"json://127.0.0.1:{port}?cto=100")
+        with pytest.raises(UnavailableError, match=r"no answer within 0\.1 s"):
+            await Apprise(str(tmp_path / "urls")).send(MESSAGE)
+
+
+async def test_a_webhook_on_a_machine_that_is_switched_off_is_unavailable(monkeypatch) -> None:
+    monkeypatch.setattr(alerthooks, "_SECONDS", 0.2)
+    with switched_off() as port, pytest.raises(UnavailableError, match="no answer within"):
+        await Page(f"http://127.0.0.1:{port}/", None).send(MESSAGE)
+
+
+@pytest.mark.parametrize(
+    ("title_maxlen", "shares_limit", "room"),
+    [(250, False, 2000), (250, True, 1700), (0, False, 1700)],
+)
+def test_apprise_leaves_room_for_the_subject(title_maxlen, shares_limit, room) -> None:
+    service = SimpleNamespace(
+        body_maxlen=2000, title_maxlen=title_maxlen, overflow_amalgamate_title=shares_limit
+    )
+    assert apprise_sender._room(service, "x" * 200) == room
 
 
 async def test_a_webhook_that_hangs(monkeypatch: pytest.MonkeyPatch) -> None:

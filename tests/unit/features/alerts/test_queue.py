@@ -14,7 +14,13 @@ from rrdns.features.alerts.channels import (
     RefusedError,
     UnavailableError,
 )
-from rrdns.features.alerts.queue import MAX_ATTEMPTS, MAX_FAILURES, MAX_WAITING, AlertQueue
+from rrdns.features.alerts.queue import (
+    MAX_ATTEMPTS,
+    MAX_FAILURES,
+    MAX_WAITING,
+    AlertQueue,
+    reassigned,
+)
 
 
 def notification(summary, group=None, alerts=1):
@@ -175,3 +181,19 @@ def test_a_full_queue_reports_the_notification_that_it_drops(receiver, caplog):
         queue.add(notification(f"alert {number}"))
     assert len(queue.waiting) == MAX_WAITING
     assert 'dropped the notification "ns1: alert 0. Mail flows"' in caplog.text
+
+
+def test_a_new_channel_takes_over_from_removed_ones(caplog):
+    first, second = notification("first"), notification("second")
+    partly_sent = {**first, PENDING_RECIPIENTS: ["ops@example.net"]}
+    waiting = {"mail": [partly_sent, second], "url": [second], "command": []}
+    assert reassigned(waiting, ["apprise", "command"]) == {
+        "apprise": [first, second],
+        "command": [],
+    }
+    assert not caplog.text
+
+
+def test_the_notifications_of_a_removed_channel_are_reported(caplog):
+    assert reassigned({"mail": [notification("lost")], "url": []}, ["url"]) == {"url": []}
+    assert "event=alert_not_told hook=mail: dropped the notification" in caplog.text

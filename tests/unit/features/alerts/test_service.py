@@ -341,6 +341,16 @@ async def test_a_reload_changes_the_channels(inbox: Inbox) -> None:
         assert stage.part.state is None
 
 
+async def test_a_replaced_channel_passes_on_its_notifications(inbox: Inbox, monkeypatch) -> None:
+    inbox.trouble, successor = "no money", Inbox()
+    async with Stage(None) as stage:
+        stage.view = cluster()
+        await until(lambda: inbox.attempts)
+        monkeypatch.setattr(alerthooks, "hooks", lambda _: [("mail", successor)])
+        stage.part.adopt(with_section(stage.config, ALERTS, AlertSettings(mail=("root",))))
+        await until(lambda: successor.said == [("firing", NODE)])
+
+
 async def test_a_bug_ends_nothing(
     inbox: Inbox, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
