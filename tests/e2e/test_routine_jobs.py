@@ -1,0 +1,169 @@
+"""No routine job of docs/operations.md sends a page or makes the status critical."""
+
+import asyncio
+import re
+import shlex
+import shutil
+from asyncio.subprocess import PIPE, STDOUT
+from contextlib import suppress
+from pathlib import Path
+
+import pytest
+import yaml
+from support.servers.forking import RRDNS
+from support.servers.go_live import DOCS, Installation, block, installation
+from support.waiting import until
+
+_, *_SECTIONS = re.split(r"^## ", (DOCS / "operations.md").read_text(), flags=re.MULTILINE)
+SECTIONS = dict(section.split("\n", 1) for section in _SECTIONS)
+ALL = ("filter1", "filter2", "filter3")
+
+
+def _scripts(text: str) -> list[str]:
+    return re.findall(r"^```sh operator\n(.*?)^```", text, re.DOTALL | re.MULTILINE)
+
+
+async def _shell(site: Installation, script: str) -> None:
+    """Run a script on the first server; its `ssh` takes a node down and brings it back."""
+    server = site.servers[0]
+    program = shlex.join(server.inside.command(*RRDNS, "-c", str(server.path)))
+    functions = f'rrdns() {{ {program} "$@"; }}\nssh() {{ echo "ssh $1"; read -r _; }}\n'
+    shell = await asyncio.create_subprocess_exec(
+        "bash", "-ec", functions + script, stdin=PIPE, stdout=PIPE, stderr=STDOUT
+    )
+    output = []
+    try:
+        async for line in shell.stdout:
+            output.append(line.decode())
+            if line.startswith(b"ssh "):
+                await _reboot(site, line.split()[1].decode())
+                shell.stdin.write(b"\n")
+        assert await shell.wait() == 0, "".join(output)
+    finally:
+        with suppress(ProcessLookupError):
+            shell.kill()
+        shell.stdin.close()
+
+
+async def _reboot(site: Installation, node: str) -> None:
+    await site.switch_off(*site.addresses(node))
+    await site.until(
+        lambda status: all(one["failed"] for one in status["nodes"] if one["node"] == node),
+        f"failed checks of {node}",
+    )
+    await site.settle()
+    site.switch_on(*site.addresses(node))
+
+
+async def _set_node(site: Installation, name: str, value: object) -> None:
+    """Change or remove a node on one server after the other, with a pause in between."""
+    for server in site.servers:
+        server.config["nodes"][name] = value
+        if value is None:
+            del server.config["nodes"][name]
+        # The resolver caches the answers from before the change.
+        for rrtype in ("A", "AAAA"):
+            await asyncio.to_thread(site.resolver.ask, "mx1.example.com", rrtype)
+        await server.reload()
+        await site.settle()
+
+
+async def drain(site: Installation, text: str) -> None:
+    single, rolling = _scripts(text)
+    await _shell(site, single)
+    await _shell(site, rolling)
+
+
+async def reset(site: Installation, text: str) -> None:
+    ((name, value),) = yaml.safe_load(block(text, "yaml"))["nodes"].items()
+    await _set_node(site, name, value)
+    for address in site.addresses(name):
+        site.nodes[address].replies["eicar"] = "250 queued"
+    await _shell(site, *_scripts(text))
+    await site.until_returned(*ALL)
+    await site.servers[1].run("node", "reset", "filter*")
+
+
+async def override(site: Installation, _text: str) -> None:
+    for verb, returned in (("up", ALL), ("down", ("filter1", "filter3")), ("auto", ALL)):
+        for server in site.servers:
+            await server.run("node", verb, "filter2")
+        await site.until_returned(*returned)
+
+
+async def add_and_remove(site: Installation, _text: str) -> None:
+    await _set_node(site, "filter4", "192.0.2.41")
+    await site.until_returned(*ALL, "filter4")
+    await site.servers[0].run("node", "drain", "filter4", "--wait")
+    await _set_node(site, "filter4", None)
+    await site.servers[0].run("node", "undrain", "filter4")
+    await _set_node(site, "filter3", "192.0.2.32")
+
+
+async def rotate_key(site: Installation, _text: str) -> None:
+    for server in site.servers:
+        server.write_secret("peers.key", "the-second-secret-of-these-peers")
+        await server.reload()
+        await site.settle()
+    await site.servers[0].run("doctor")
+
+
+async def back_up_and_restore(site: Installation, text: str) -> None:
+    server = site.servers[0]
+
+    def relocated(script: str) -> str:
+        script = script.replace("/root/", f"{server.root}/")
+        return re.sub(r"(cd|-C) /$", rf"\1 {server.root}", script, flags=re.MULTILINE)
+
+    back_up, restore = map(relocated, _scripts(text))
+    await _shell(site, back_up)
+    await server.stop()
+    for directory in ("etc", "var"):
+        shutil.rmtree(server.root / directory)
+    await _shell(site, f"systemctl() {{ :; }}\n{restore}")
+    await server.start()
+
+
+async def upgrade(site: Installation, _text: str) -> None:
+    """Restart each server, as the package does, here while the node with IPv6 is drained."""
+    await site.servers[0].run("node", "drain", "filter2")
+    for server in site.servers:
+        await server.stop()
+        await server.start()
+        await site.until_returned("filter1", "filter3")
+    await site.servers[1].run("node", "undrain", "filter2", "--wait")
+
+
+JOBS = {
+    "Drain a node": drain,
+    "Reset a node": reset,
+    "Override the health checks": override,
+    "Add or remove a node": add_and_remove,
+    "Rotate the peers' key": rotate_key,
+    "Back up and restore": back_up_and_restore,
+    "Upgrade": upgrade,
+}
+
+
+def test_each_job_of_the_manual_is_covered() -> None:
+    assert SECTIONS.keys() == {*JOBS, "If something is wrong"}
+
+
+@pytest.mark.slow
+@pytest.mark.timeout(900)
+async def test_no_routine_job_pages(tmp_path: Path) -> None:
+    async with installation(tmp_path) as site:
+        await site.until_returned(*ALL)
+        for title, job in JOBS.items():
+            await job(site, SECTIONS[title])
+            await site.until_returned(*ALL)
+            pages = [page for server in site.servers for page in server.pages]
+            assert (pages, site.critical) == ([], set()), title
+        await site.until(lambda status: status["delegation"]["state"] == "ok", "the delegation")
+        history = await site.servers[0].run("history")
+        assert re.findall("outage|degraded|fail", history) == [], history
+
+        # The same loss of IPv6 does page if nobody planned it.
+        await site.switch_off(*site.addresses("filter2"))
+        await until(lambda: all(server.pages for server in site.servers), "a page")
+        await site.until(lambda _: site.critical, "a critical status")

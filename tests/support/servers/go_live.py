@@ -1,0 +1,279 @@
+"""The installation of docs/go-live.md: two name servers, the nodes, the parent zone and a resolver.
+
+The name servers have the manual's configuration with shorter intervals. They send a page as soon
+as its condition holds, so a test need not wait for an alert's delay to know that none is due.
+"""
+
+import asyncio
+import json
+import re
+import socket
+import time
+from collections.abc import AsyncIterator, Callable, Sequence
+from contextlib import AsyncExitStack, ExitStack, asynccontextmanager, suppress
+from http.client import HTTPException
+from itertools import count, product
+from pathlib import Path
+from typing import Any
+
+import yaml
+
+from rrdns.web.concerns import Level
+from rrdns.web.headline import headline
+from rrdns.web.received_status import read_status
+from support.machines.netns import Namespace
+from support.machines.processes import Background
+from support.machines.segment import segment
+from support.servers.control import Control
+from support.servers.forking import RRDNS, prelude
+from support.servers.nsd import nsd
+from support.servers.resolvers import UNBOUND, Resolver, resolver
+from support.servers.serving import rrdns
+from support.servers.small_internet import HINTS, HOSTER, RESOLVERS, ROOT, SmallInternet
+from support.smtp.filter_node import FilterNode
+from support.waiting import DEADLINE_SECONDS
+
+DOCS = Path(__file__).parents[3] / "docs"
+GO_LIVE = (DOCS / "go-live.md").read_text()
+SERVERS = {"ns1": "198.51.100.53", "ns2": "203.0.113.53"}
+NODE_ADDRESSES = [*(f"192.0.2.{last}" for last in (11, 21, 31, 32, 41)), "2001:db8::21"]
+RESOLVER = RESOLVERS["unbound"][0]
+TTL_SECONDS = 4
+
+_SOA = "$TTL 3600\n@ SOA ns.hoster. hostmaster.example.com. 1 7200 900 1209600 60\n"
+_ROOT_ZONE = f"""{_SOA}@ NS a.rootserver.
+a.rootserver. A {ROOT[0]}
+example.com. NS ns.hoster.
+ns.hoster. A {HOSTER[0]}
+"""
+# Passes the sockets as systemd does, and shortens or lengthens the server's own delays.
+_PRELUDE = """\
+import fcntl
+above = [fcntl.fcntl(each, fcntl.F_DUPFD, 10) for each in {descriptors}]
+for number, descriptor in enumerate(above, start=3):
+    os.dup2(descriptor, number)
+os.environ.update(LISTEN_PID=str(os.getpid()), LISTEN_FDS=str(len(above)))
+from rrdns.dns.client import direct
+from rrdns.features.alerts import lifecycle, messages, rules, service
+delays = {{rule.name: 0.0 if rule.severity == "page" else 3600.0 for rule in rules.RULES}}
+# No customer sends mail here, so this rule would fire at once.
+delays["RrdnsNothingAnswered"] = 3600.0
+messages.Conditions.after_seconds = lambda _, name: delays[name]
+lifecycle.TOGETHER_SECONDS, service.EVALUATION_SECONDS = 0.0, 0.5
+direct._TIMEOUT_SECONDS = 15.0
+"""
+
+
+def block(page: str, info: str) -> str:
+    """Return the first code block of a page whose opening line is `info`."""
+    return re.search(rf"^```{info}\n(.*?)^```", page, re.DOTALL | re.MULTILINE)[1]
+
+
+def _configuration(root: Path) -> dict[str, Any]:
+    config = yaml.safe_load(block(GO_LIVE, "yaml"))
+    config["nodes"] |= yaml.safe_load(re.search(r"`(filter2: \[.*?)`", GO_LIVE)[1])
+    state = root / "var/lib/private/rrdns"
+    config["server"] = {"control": str(root / "control.sock"), "state_directory": str(state)}
+    config["alerts"]["command"] = ["/bin/sh", "-c", 'cat >> "$0"', str(root / "pages")]
+    config["monitor_delegation"] = {"resolver": RESOLVER, "interval": "1s"}
+    config["health"] |= {"interval": "1s", "fast_interval": "200ms"}
+    config["health"]["transaction"]["interval"] = "2s"
+    names = config["delegated"]["hosts"]
+    config["delegated"]["hosts"] = {name: {"ttl": TTL_SECONDS} for name in names}
+    return config
+
+
+class NameServer:
+    """One name server; `root` stands for the root directory of its machine."""
+
+    def __init__(self, inside: Namespace, root: Path, stack: AsyncExitStack) -> None:
+        self.inside, self.root = inside, root
+        self.path = root / "etc/rrdns/rrdns.yaml"
+        self.control = Control(root / "control.sock")
+        self.config = _configuration(root)
+        self._runs = count()
+        self._process: Background | None = None
+        self._sockets = stack.enter_context(ExitStack())
+        self._descriptors = [
+            self._listen(family, kind)
+            for family, kind in product(
+                (socket.AF_INET, socket.AF_INET6), (socket.SOCK_DGRAM, socket.SOCK_STREAM)
+            )
+        ]
+        stack.callback(lambda: self._process and self._process.kill())
+        self.path.parent.mkdir(parents=True)
+        (root / "var/lib/private/rrdns").mkdir(0o700, parents=True)
+        (root / "pages").touch()
+        self.path.write_text(json.dumps(self.config))
+        self.write_secret("peers.key", "the-first-secret-of-these-peers")
+        self.write_secret("notify.urls", f"mailto://{HOSTER[0]}:25?from=a@example.com&to=b@b.test")
+
+    def _listen(self, family: socket.AddressFamily, kind: socket.SocketKind) -> int:
+        listener = self._sockets.enter_context(self.inside.open_socket(family, kind))
+        if family == socket.AF_INET6:
+            listener.setsockopt(socket.IPPROTO_IPV6, socket.IPV6_V6ONLY, 1)
+        listener.bind(("", 53))
+        if kind == socket.SOCK_STREAM:
+            listener.listen(128)
+        return listener.fileno()
+
+    def write_secret(self, name: str, text: str) -> None:
+        """Write a secret file beside the configuration."""
+        self.path.with_name(name).touch(0o600)
+        self.path.with_name(name).write_text(f"{text}\n")
+
+    async def start(self) -> None:
+        """Start the server on the sockets, which stay open while it is stopped."""
+        prefix = prelude(_PRELUDE.format(descriptors=self._descriptors))
+        command = self.inside.command(*prefix, *RRDNS, "-c", str(self.path), "serve")
+        log = self.root / f"run{next(self._runs)}.log"
+        self._process = Background(command, log, pass_fds=self._descriptors)
+        await asyncio.to_thread(self._process.wait_for_output, "ready listen=")
+
+    async def stop(self) -> None:
+        """Stop the server as systemd does."""
+        self._process.process.terminate()
+        assert await asyncio.to_thread(self._process.process.wait, DEADLINE_SECONDS) == 0
+
+    async def run(self, *words: str) -> str:
+        """Run a command, which must succeed, and return its output."""
+        prefix = self.inside.command()
+        done = await asyncio.to_thread(rrdns, "-c", str(self.path), *words, prefix=prefix)
+        assert done.returncode == 0, (words, done.stdout, done.stderr)
+        return done.stdout
+
+    async def reload(self) -> None:
+        """Write `config` to the file, and reload."""
+        self.path.write_text(json.dumps(self.config))
+        await self.run("reload")
+
+    @property
+    def pages(self) -> list[str]:
+        """The summaries of the alerts that the server has sent."""
+        lines = (self.root / "pages").read_text().split("\n")[:-1]
+        alerts = (each for line in lines for each in json.loads(line)["alerts"])
+        return [each["annotations"]["summary"] for each in alerts]
+
+
+class Installation:
+    """The machines, and `critical`: each critical line that a server's status has shown."""
+
+    def __init__(self, servers: Sequence[NameServer], world: Namespace, cache: Resolver) -> None:
+        self.servers, self.resolver = servers, cache
+        self.nodes = {address: FilterNode() for address in NODE_ADDRESSES}
+        self.critical: set[str] = set()
+        self._world = world
+        self._listening: dict[str, socket.socket] = {}
+        self._sessions: list[asyncio.Task[None]] = []
+
+    def addresses(self, node: str) -> list[str]:
+        """Return the addresses that the first server's configuration has for a node."""
+        own = self.servers[0].config["nodes"][node]
+        own = own["primary"] if isinstance(own, dict) else own
+        return [own] if isinstance(own, str) else own
+
+    def switch_on(self, *addresses: str) -> None:
+        """Start the SMTP servers at these addresses."""
+        for address in addresses:
+            family = socket.AF_INET6 if ":" in address else socket.AF_INET
+            listener = self._world.open_socket(family, socket.SOCK_STREAM)
+            listener.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+            listener.bind((address, 25))
+            listener.listen()
+            self._listening[address] = listener
+            asyncio.get_running_loop().add_reader(listener, self._accept, address)
+
+    def _accept(self, address: str) -> None:
+        # An asyncio server would leak a connection that arrives just as it is closed.
+        connection, _ = self._listening[address].accept()
+        self._sessions.append(asyncio.create_task(self._session(address, connection)))
+
+    async def _session(self, address: str, connection: socket.socket) -> None:
+        reader, writer = await asyncio.open_connection(sock=connection)
+        with suppress(OSError, EOFError):
+            await self.nodes[address](reader, writer)
+        writer.close()
+        with suppress(OSError):
+            await writer.wait_closed()
+
+    async def switch_off(self, *addresses: str) -> None:
+        """Stop the SMTP servers at these addresses, or at all."""
+        for address in addresses or [*self._listening]:
+            with self._listening.pop(address) as listener:
+                asyncio.get_running_loop().remove_reader(listener)
+        await asyncio.gather(*self._sessions)
+
+    async def until(self, condition: Callable[[dict[str, Any]], object], what: str) -> None:
+        """Wait until the status of each server meets a condition."""
+        end = time.monotonic() + DEADLINE_SECONDS
+        while not all(map(condition, found := await self._statuses(self.servers))):
+            assert time.monotonic() < end, f"{what}: {found}"
+            await asyncio.sleep(0.2)
+
+    async def _statuses(self, servers: Sequence[NameServer]) -> list[dict[str, Any]]:
+        found = [await asyncio.to_thread(server.control.status) for server in servers]
+        for status in found:
+            first = headline(read_status(status), time.time())
+            if first.level is Level.CRITICAL:
+                self.critical.add("; ".join([first.flow, *(one.text for one in first.concerns)]))
+        return found
+
+    async def watch(self) -> None:
+        """Look at the status of each running server, until cancelled."""
+        while True:
+            for server in self.servers:
+                with suppress(OSError, HTTPException):
+                    if await asyncio.to_thread(server.control.is_ready):
+                        await self._statuses([server])
+            await asyncio.sleep(0.3)
+
+    async def settle(self) -> None:
+        """Wait until the servers have judged the present state, and the delegation is in order."""
+        for _ in range(2):
+            now = time.time()
+            await self.until(
+                lambda status, now=now: (
+                    (status["delegation"]["checked"] or 0) > now
+                    and status["delegation"]["state"] != "pending"
+                ),
+                "a conclusive check of the delegation",
+            )
+
+    async def until_returned(self, *nodes: str) -> None:
+        """Wait until both servers return the addresses of exactly these nodes, and settle."""
+        wanted = {address for node in nodes for address in self.addresses(node)}
+        await self.until(
+            lambda status: {one for host in status["hosts"] for one in host["addresses"]} == wanted,
+            f"only {nodes} in DNS",
+        )
+        await self.settle()
+
+
+@asynccontextmanager
+async def installation(directory: Path) -> AsyncIterator[Installation]:
+    """Start all machines, in namespaces without a route out."""
+    glue = "".join(f"{name} A {address}\n" for name, address in SERVERS.items())
+    parent = f"{_SOA}@ NS ns.hoster.\n{glue}{block(GO_LIVE, 'zone example.com')}"
+    own = {"world": [ROOT[0], HOSTER[0], RESOLVER, *NODE_ADDRESSES]}
+    own |= {name: [address, f"2001:db8::53:{name[-1]}"] for name, address in SERVERS.items()}
+    on_link = {
+        name: [f"{each}/{64 if ':' in each else 32}" for each in addresses]
+        for name, addresses in own.items()
+    }
+    async with AsyncExitStack() as stack:
+        machines = stack.enter_context(segment(on_link))
+        for machine in machines.values():
+            machine.ip("route add default dev wire")
+        world = machines["world"]
+        stack.enter_context(nsd(world, directory / "root", ROOT[:1], {".": _ROOT_ZONE}))
+        stack.enter_context(nsd(world, directory / "parent", HOSTER[:1], {"example.com.": parent}))
+        (directory / "root.hints").write_text(HINTS)
+        cache = stack.enter_context(resolver(UNBOUND, SmallInternet(directory, world, world)))
+        servers = [NameServer(machines[name], directory / name, stack) for name in SERVERS]
+        site = Installation(servers, world, cache)
+        stack.push_async_callback(site.switch_off)
+        site.switch_on(*NODE_ADDRESSES)
+        for server in servers:
+            await server.start()
+        stack.callback(asyncio.create_task(site.watch()).cancel)
+        yield site
