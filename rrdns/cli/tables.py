@@ -291,7 +291,7 @@ def _peers(document: Status) -> Iterable[RenderableType]:
 
 
 def _host_state(host: HostEntry) -> Text:
-    if host.get("drained"):
+    if host["drained"]:
         return Text("drained", "magenta")
     states = {"degraded": host["degraded"], "failing open": host["failopen"]}
     words = [word for word, applies in states.items() if applies]

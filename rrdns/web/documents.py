@@ -130,7 +130,7 @@ class HostEntry(TypedDict):
     withheld: NotRequired[bool]
     failopen: bool
     degraded: bool
-    drained: NotRequired[bool]
+    drained: bool
     addresses: list[str]
     leads: dict[str, int]
     recent_leads: dict[str, int]

@@ -177,7 +177,7 @@ def _signed_zones(document: Status) -> Iterator[Concern]:
 
 def _unhealthy_hosts(hosts: Sequence[HostEntry]) -> Iterator[Concern]:
     # The lines about the drained nodes say enough.
-    hosts = [host for host in hosts if not host.get("drained")]
+    hosts = [host for host in hosts if not host["drained"]]
     # A host that fails open is also marked as degraded; report it only as failing open.
     failing = [host for host in hosts if host["failopen"]]
     degraded = [host for host in hosts if host["degraded"] and not host["failopen"]]

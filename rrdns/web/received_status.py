@@ -33,7 +33,8 @@ def read_status(reply: Json) -> Status:
         "answers": {"digest": ""},
         **{key: [] for key in _LISTS},
     }
-    hosts = [{"addresses": [], "recent_leads": {}, **each} for each in reply.get("hosts", ())]
+    host = {"addresses": [], "recent_leads": {}, "drained": False}
+    hosts = [{**host, **each} for each in reply.get("hosts", ())]
     return cast("Status", {**defaults, **reply, "nodes": nodes, "hosts": hosts})
 
 

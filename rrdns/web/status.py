@@ -173,6 +173,7 @@ def _host(view: View, host: Host, selection: Selection) -> HostEntry:
         "family": str(selection.family),
         "failopen": selection.failopen,
         "degraded": selection.degraded,
+        "drained": selection.drained,
         "addresses": answered,
         "leads": leads,
         "recent_leads": {
@@ -182,6 +183,4 @@ def _host(view: View, host: Host, selection: Selection) -> HostEntry:
     }
     if any(host.name[at:] in view.snapshot.withheld for at in suffix_offsets(host.name)):
         entry["withheld"] = True
-    if selection.drained:
-        entry["drained"] = True
     return entry

@@ -67,6 +67,11 @@ def _row(text: str, word: str) -> list[str]:
     return [cell for cell in line.split("  ") if cell.strip()]
 
 
+def test_a_host_that_only_drains_have_degraded_is_shown_as_drained() -> None:
+    text = _text(nodes=[_node()], hosts=[_host(degraded=True, drained=True)])
+    assert _row(text, "mx1.example.com.")[2].strip() == "drained"
+
+
 def test_server_faults_come_first() -> None:
     text = _text(nodes=[_node()], hosts=[_host()], troubles=["the key of example.com is gone"])
     assert text.splitlines()[1] == "  the key of example.com is gone"

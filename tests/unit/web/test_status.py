@@ -120,21 +120,25 @@ def test_the_status_of_a_cluster_is_the_designs_json() -> None:
         "hosts": [
             {
                 "host": "mx1.example.com.", "family": "ipv4", "failopen": False, "degraded": False,
+                "drained": False,
                 "addresses": ["192.0.2.11"], "leads": {"192.0.2.11": 120, "192.0.2.21": 80},
  "recent_leads": {"192.0.2.11": 120, "192.0.2.21": 80},
             },
             {
                 "host": "mx1.example.com.", "family": "ipv6", "failopen": False, "degraded": False,
+                "drained": False,
                 "addresses": ["2001:db8::21"], "leads": {"2001:db8::21": 0},
  "recent_leads": {"2001:db8::21": 0},
             },
             {
                 "host": "mx2.example.com.", "family": "ipv4", "failopen": False, "degraded": False,
+                "drained": False,
                 "addresses": ["192.0.2.11"], "leads": {"192.0.2.11": 0},
  "recent_leads": {"192.0.2.11": 0},
             },
             {
                 "host": "mx4.example.com.", "family": "ipv4", "failopen": False, "degraded": False,
+                "drained": False,
                 "addresses": ["192.0.2.11", "203.0.113.10"],
                 "leads": {"192.0.2.11": 0, "203.0.113.10": 0},
                 "recent_leads": {"192.0.2.11": 0, "203.0.113.10": 0},
