@@ -101,6 +101,21 @@ def test_a_drain_reaches_all_peers_and_spares_the_last_node(tmp_path: Path, exec
         assert [servers.node(0, "down", "server1")[1]["changed"] for _ in "12"] == [True, False]
 
 
+def test_a_drain_brings_no_failing_node_back_for_min_healthy(tmp_path: Path) -> None:
+    port = free_port()
+    servers = Servers(tmp_path, 1, f"port: {port}, fast_interval: 100ms")
+    (path,) = servers.paths
+    path.write_text(path.read_text().replace("ttl: 1}", "ttl: 1, min_healthy: 2}"))
+    places = {name: [f"{NODES[name]}:{port}"] for name in ("server1", "server2")}
+    with nodes_at(places, tmp_path), serving(path):
+        wait_until(lambda: servers.answers() == [ALL - {NODES["server3"]}], 60, "server3 is out")
+        code, report = servers.node(0, "drain", "server1")
+        assert (code, report["changed"]) == (1, False)
+        assert "mx2.example.com, which would fail open. Use --force" in report["error"]
+        assert servers.node(0, "drain", "server1", "--force")[0] == 0
+        assert servers.answers() == [ALL - {NODES["server1"]}]
+
+
 def test_each_peer_that_does_not_confirm_is_named(tmp_path: Path) -> None:
     servers = Servers(tmp_path, 4)
     servers.paths[1].with_name("peers.key").write_text("another-secret-entirely")
