@@ -62,6 +62,7 @@ def create(context: Context) -> "Primaries":
     primaries = context.domains.primaries = Primaries(context.publisher, zones)
     context.serials.left_seconds = zones.left_seconds
     context.domain_lists.completions.append(zones.completed)
+    context.domain_lists.on_refusal.append(zones.roll_back)
     context.answers.set_notify_listener(primaries.notice)
     return primaries
 
@@ -106,8 +107,9 @@ class Primaries(Component):
         await self._saves.save()
 
     def status(self) -> FeatureStatus:
-        """Return the state of each source of zones."""
-        return FeatureStatus(sources=self.states())
+        """Return the state of each source of zones, and the primaries that are silent."""
+        concerns = self._fetches.availability.concerns(self._publisher.config.intake.feeds)
+        return FeatureStatus(concerns=concerns, sources=self.states())
 
     def adopt(self, config: Config) -> None:
         """Refresh the zones of a new configuration from now on, and drop all others."""
