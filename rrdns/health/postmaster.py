@@ -8,7 +8,8 @@ after refusals. Meanwhile it stops at MAIL FROM, and the last refusal stands.
 """
 
 from dataclasses import replace
-from typing import Final
+from itertools import pairwise
+from typing import Final, NamedTuple
 
 from rrdns.health.check_state import CheckState
 from rrdns.health.transaction import TO_MAIL, TO_RCPT, judge_reply
@@ -25,15 +26,23 @@ from rrdns.model.targets import (
 # its count down, until ten minutes have passed without a refusal. So a node gets at most four in a
 # series, shared among its addresses. The pauses normally leave one for `rrdns probe`.
 _MOST_REFUSALS: Final = 4
-# The addresses of a node are checked up to 30 s apart, and ten minutes must be left between them.
+# A series ends when none of the node's addresses has been refused for this long.
+_QUIET_SECONDS: Final = 630.0
+# This is 30 s longer, because the addresses of a node are checked up to that far apart.
 _PAUSE_SECONDS: Final = 660.0
-_PAUSE_SECONDS_PER_ADDRESS: Final = 330.0
 # A node with a single address gets this many tries before the pause, so a short fault costs little.
 _QUICK_TRIES: Final = 3
 # fail2ban's filter for Postfix counts these, but not the 421, 451 and 452 of a server in trouble.
 _COUNTED_DEFERRALS: Final = (450, 454)
 # Nor does it count this 450, with which postscreen ends its deep protocol tests.
 _POSTSCREEN: Final = "4.3.2 Service currently unavailable"
+
+
+class Jail(NamedTuple):
+    """The `addresses` of a node in one family, whose refusals fail2ban adds up, and their times."""
+
+    addresses: int = 1
+    refused_at: tuple[float, ...] = ()
 
 
 def _counts_for_ban(result: ProbeResult) -> bool:
@@ -43,15 +52,15 @@ def _counts_for_ban(result: ProbeResult) -> bool:
     return (result.code or 0) >= 500
 
 
-def asks_for_postmaster(memory: Memory, check: CheckState, now: float, addresses: int) -> bool:
-    """Return whether the check goes on to RCPT TO this time; the node has so many `addresses`.
+def asks_for_postmaster(memory: Memory, check: CheckState, now: float, jail: Jail) -> bool:
+    """Return whether the check goes on to RCPT TO this time.
 
     A deferral that removes the node is always retried. Within fail2ban's limit, a pause delays
     neither the confirmation of a rejection nor the return from another failure.
     """
     if _is_trouble(memory.postmaster_refusal, memory) and (check.failures or check.failure):
         return True
-    if len(_series(memory, now, addresses)) >= max(1, _MOST_REFUSALS // addresses):
+    if len(_series(memory, now, jail)) >= max(1, _MOST_REFUSALS // jail.addresses):
         return False
     has_other_failure = check.failure is not None and not check.failure.is_rejection
     is_urgent = memory.postmaster and (check.failures == 1 or has_other_failure)
@@ -77,9 +86,9 @@ def judge_sender(reply: ProbeResult, settings: TransactionSettings, memory: Memo
 
 
 def judge_postmaster(
-    reply: ProbeResult, settings: TransactionSettings, memory: Memory, now: float, addresses: int
+    reply: ProbeResult, settings: TransactionSettings, memory: Memory, now: float, jail: Jail
 ) -> ProbeResult:
-    """Return the result of a check that reached RCPT TO; the node has this many `addresses`."""
+    """Return the result of a check that reached RCPT TO."""
     memory = memory._replace(null_sender=True)
     if reply.ok:
         memory = memory.unpaused()._replace(postmaster=True, postmaster_refusal=None)
@@ -90,7 +99,7 @@ def judge_postmaster(
     elif _is_trouble(reply, memory) and not _counts_for_ban(reply):
         memory = memory.unpaused()
     else:
-        memory = _paused(memory, reply, now, addresses)
+        memory = _paused(memory, reply, now, jail)
     memory = memory._replace(postmaster_refusal=replace(reply, started_at=now))
     return _judge_refusal(reply, settings, memory)
 
@@ -140,21 +149,19 @@ def _warning(reply: ProbeResult) -> CheckWarning:
     return CheckWarning(Caution.CONTROL_REJECTED, text)
 
 
-def _pause_seconds(addresses: int) -> float:
-    return max(_PAUSE_SECONDS, addresses * _PAUSE_SECONDS_PER_ADDRESS)
+def _series(memory: Memory, now: float, jail: Jail) -> tuple[float, ...]:
+    """Return the times of this address's refusals in the node's current series."""
+    own = memory.postmaster_refused_at
+    times = sorted((float("-inf"), *own, *jail.refused_at, now))
+    start = max(later for earlier, later in pairwise(times) if later - earlier >= _QUIET_SECONDS)
+    return tuple(at for at in own if at >= start)
 
 
-def _series(memory: Memory, now: float, addresses: int) -> tuple[float, ...]:
-    """Return the times of the refusals since the last whole pause."""
-    times = memory.postmaster_refused_at
-    return times if times and now - times[-1] < _pause_seconds(addresses) else ()
-
-
-def _paused(memory: Memory, reply: ProbeResult, now: float, addresses: int) -> Memory:
+def _paused(memory: Memory, reply: ProbeResult, now: float, jail: Jail) -> Memory:
     """Return the memory after one more refusal that fail2ban may count."""
-    earlier = _series(memory, now, addresses)
+    earlier = _series(memory, now, jail)
     refused_at = (*earlier, now)[-_MOST_REFUSALS:]
     is_lasting = _is_policy(reply, memory) or (memory.postmaster_refusal and not earlier)
-    tries_again = addresses == 1 and len(refused_at) < _QUICK_TRIES and not is_lasting
-    pause = 0.0 if tries_again else _pause_seconds(addresses)
+    tries_again = jail.addresses == 1 and len(refused_at) < _QUICK_TRIES and not is_lasting
+    pause = 0.0 if tries_again else _PAUSE_SECONDS
     return memory._replace(postmaster_refused_at=refused_at, postmaster_paused_until=now + pause)

@@ -23,10 +23,14 @@ _ENOUGH_LETTERS: Final = 10
 _VERIFICATION_SECONDS: Final = 0.8
 # The first pause outlasts fail2ban's ten minutes.
 _PAUSES_SECONDS: Final = (660.0, 3600.0, 86400.0)
-_ENVELOPE_PHASES: Final = ("mail", "rcpt")
+ENVELOPE_PHASES: Final = ("mail", "rcpt")
 # Postfix's replies when a table cannot be read, and when it lacks the recipient's domain.
 _LOOKUP_FAILED: Final = "Temporary lookup failure"
 _RELAY_DENIED: Final = "Relay access denied"
+# Any other reply of Postfix that can depend on a cached lookup begins like this.
+_POSTFIX_REFUSES: Final = re.compile(r"[45]\.\d+\.\d+ <[^>]*>: ")
+# By default, an smtpd process exits after 100 sessions, or after 100 s without one.
+CACHE_SECONDS: Final = 3 * 3600.0
 _ABOUT_ADDRESS: Final = re.compile(r"sender|verif|callout|\bspf\b|gr[ae]y.?list", re.IGNORECASE)
 _QUOTED_ADDRESS: Final = re.compile(r"\S+@\S+")
 # Exim has no such cache, and its callouts may be too quick to notice.
@@ -62,7 +66,7 @@ def _swapped(address: str, bits: int) -> tuple[str, int]:
 
 def envelope_seconds(reply: ProbeResult) -> float:
     """Return how long the node took for MAIL FROM and RCPT TO."""
-    return sum(reply.seconds.get(phase, 0.0) for phase in _ENVELOPE_PHASES)
+    return sum(reply.seconds.get(phase, 0.0) for phase in ENVELOPE_PHASES)
 
 
 def is_envelope_accepted(reply: ProbeResult) -> bool:
@@ -72,7 +76,7 @@ def is_envelope_accepted(reply: ProbeResult) -> bool:
 
 def is_envelope_refused(reply: ProbeResult) -> bool:
     """Return whether the node ended a transaction at its sender or its recipient."""
-    return reply.phase in _ENVELOPE_PHASES and reply.reason is not Reason.TIMEOUT
+    return reply.phase in ENVELOPE_PHASES and reply.reason is not Reason.TIMEOUT
 
 
 def is_lookup_failure(reply: ProbeResult | None) -> bool:
@@ -94,13 +98,17 @@ def counts(reply: ProbeResult, fresh: Envelope, known: Spellings, usual_text: st
     """
     if _LOOKUP_FAILED in (reply.text or ""):
         return True
+    if reply.reason is Reason.TIMEOUT:
+        # A database that hangs delays only the lookups that are not cached.
+        return known.is_accepted
     # Postfix ignores case when it looks up a domain. Another server with this reply may not.
     is_same_domain = fresh.recipient == known.envelope.recipient or _POSTFIX_ACCEPTS.match(
         usual_text
     )
     if is_lookup_failure(reply) and is_same_domain:
         return True
-    return known.is_accepted and not _is_about_address(reply)
+    is_from_postfix = _POSTFIX_REFUSES.match(reply.text or "") is not None
+    return known.is_accepted and is_from_postfix and not _is_about_address(reply)
 
 
 def _is_about_address(reply: ProbeResult) -> bool:

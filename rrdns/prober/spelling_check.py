@@ -49,6 +49,8 @@ class Speller:
         self._can_vary = self._fresh != envelope
         may_be_stale = spellings.is_lookup_failure(check.last or check.failure)
         self._is_fresh_first = self._can_vary and (self.known.is_accepted or may_be_stale)
+        is_out = check.failure is not None
+        self._has_outlasted_cache = is_out and _now() - state.since >= spellings.CACHE_SECONDS
         self.has_exceeded_limit = False
         self._has_fresh_passed = False
         self._usual_reply: ProbeResult | None = None
@@ -128,11 +130,15 @@ class Speller:
         return reply
 
     async def _after_fresh_failed(self, reply: ProbeResult, send: Ask) -> ProbeResult:
-        if reply.reason is Reason.RATE_LIMITED or not spellings.is_envelope_refused(reply):
+        if reply.reason is Reason.RATE_LIMITED or reply.phase not in spellings.ENVELOPE_PHASES:
             return reply
-        if spellings.counts(reply, self._fresh, self.known):
+        is_fault = spellings.counts(reply, self._fresh, self.known)
+        if is_fault and not self._has_outlasted_cache:
             return reply
         known, usual = self.known, await self._fall_back(send)
+        if self._has_outlasted_cache and spellings.is_envelope_accepted(usual):
+            # No process has a success from before the fault, so the node minds only the spelling.
+            return usual
         if not spellings.counts(reply, self._fresh, known, usual.text or ""):
             return usual
         self.known = known

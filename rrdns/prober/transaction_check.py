@@ -35,6 +35,7 @@ from rrdns.smtp.transaction import POSTMASTER, TransactionDialogue, TwoTransacti
 
 _COMPARED_NODES: Final = 3
 _PATIENCE: Final = 5
+_ALONE: Final = postmaster.Jail()
 _SLOW: Final = CheckWarning(
     Caution.SLOW,
     "other nodes have been slow too: check whether a DNS block list or a shared scanner is slow",
@@ -54,11 +55,14 @@ async def check_transaction(
 
     `addresses` is the number of the node's addresses in the target's family.
     """
+    siblings = () if fleet is None else fleet.siblings(target).values()
+    refused_at = tuple(at for each in siblings for at in each.memory.postmaster_refused_at)
+    jail = postmaster.Jail(addresses, refused_at)
     is_patient = state.shares_delay
     patience = _PATIENCE if is_patient else 1
     started_at = asyncio.get_running_loop().time()
     may_try = has_turn(target, CheckKind.TRANSACTION, fleet)
-    result = await _transact(target, state, helo, transcript, patience, addresses, may_try=may_try)
+    result = await _transact(target, state, helo, transcript, patience, jail, may_try=may_try)
     if not result.is_repeated:
         suspected = result.suspected and replace(result.suspected, started_at=started_at)
         result = replace(result, started_at=started_at, suspected=suspected)
@@ -94,7 +98,7 @@ async def _transact(
     helo: str | None,
     transcript: Transcript | None = None,
     patience: int = 1,
-    addresses: int = 1,
+    jail: postmaster.Jail = _ALONE,
     *,
     may_try: bool = False,
 ) -> ProbeResult:
@@ -114,10 +118,10 @@ async def _transact(
     ask = partial(send, None)
     if settings.is_implicit:
         now = asyncio.get_running_loop().time()
-        is_due = postmaster.asks_for_postmaster(memory, own, now, addresses)
+        is_due = postmaster.asks_for_postmaster(memory, own, now, jail)
         reply = await ask(Envelope("", POSTMASTER if is_due else ""))
         if is_due and (reply.ok or reply.phase == "rcpt"):
-            return postmaster.judge_postmaster(reply, settings, memory, now, addresses)
+            return postmaster.judge_postmaster(reply, settings, memory, now, jail)
         return postmaster.judge_sender(reply, settings, memory)
     speller = Speller(_envelope(target), state, CheckKind.TRANSACTION)
     if settings.samples:

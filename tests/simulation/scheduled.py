@@ -1,6 +1,7 @@
 """Runs a sequence through the real scheduler in virtual time, and skips or looks up nothing."""
 
 import asyncio
+import itertools
 from typing import NamedTuple
 from unittest.mock import patch
 
@@ -85,7 +86,11 @@ class _Servers:
 
 
 async def through_the_scheduler(name, words, seconds=SETTLE_SECONDS, spacing="together"):
-    """Return the phases of a sequence, in which so many seconds pass after each event."""
+    """Return the phases of a sequence, in which so many seconds pass after each event.
+
+    `seconds` may also be a tuple with a number for each event.
+    """
+    waits = iter(seconds) if isinstance(seconds, tuple) else itertools.repeat(seconds)
     # The heartbeat detects stalls of the loop, which has none here, 20 times a second.
     with (
         Network(takes_time=True).plugged_in() as network,
@@ -103,8 +108,8 @@ async def through_the_scheduler(name, words, seconds=SETTLE_SECONDS, spacing="to
                 await servers.spread_checks(SPACINGS[spacing])
                 network.world = network.world.settled()
             else:
-                await asyncio.sleep(seconds)
-                if seconds >= SETTLE_SECONDS:
+                await asyncio.sleep(wait := next(waits))
+                if wait >= SETTLE_SECONDS:
                     network.world = network.world.settled()
             servers.phases[-1].moments.append(servers.moment())
         for scheduler in servers.schedulers.values():

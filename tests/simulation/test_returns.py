@@ -4,8 +4,9 @@ import pytest
 from support.smtp.fail2ban import Fail2ban
 from support.stages.scheduler import VIRTUAL_TIME
 
+from simulation import timed_properties
 from simulation.conditions import CONDITIONS
-from simulation.scheduled import SPACINGS, assert_timely
+from simulation.scheduled import SPACINGS, assert_timely, through_the_scheduler
 from simulation.setups import SETUPS
 
 # The ways in which a fault ends.
@@ -89,6 +90,22 @@ def test_the_model_of_fail2ban_has_no_sliding_window():
 async def test_the_pause_prevents_a_ban_and_ends_in_time(setup, spacing):
     await assert_timely(f"{setup} bounces-rcpt:1 listed:all repair", 720, spacing)
     await assert_timely(f"{setup} listed:all restart@ns1 end-listed:1 repair", 720, spacing)
+
+
+@pytest.mark.slow
+async def test_addresses_that_are_refused_at_different_times_cause_no_ban():
+    # The first fault is so short that only one address meets it. The other meets the second.
+    words = "bounces-rcpt:1 end-bounces-rcpt:1 " * 3
+    await assert_timely(f"two-addresses {words}", (24, 280, 40, 370, 40, 700))
+
+
+async def test_a_fault_soon_after_deferrals_is_found_in_time_at_the_price_of_a_ban():
+    # The deferrals have used up fail2ban's limit. To avoid the ban, the check would have to stop
+    # asking for ten minutes, while the node is back in DNS and may bounce mail.
+    words = ["defers-450:1", "end-defers-450:1", "bounces-rcpt:1"]
+    phases = await through_the_scheduler("default", words, (46, 36, 36), "staggered")
+    assert timed_properties.violations(phases) == ["property 9: fail2ban bans the name server"]
+    assert 1 in healthy(phases[-1].moments[0]) - healthy(phases[-1].moments[-1])
 
 
 @pytest.mark.slow

@@ -181,7 +181,8 @@ def fail2ban_bans_nobody(phases):
             states = _states(moment, node)
             is_banned = jails[node.number, target.family].bans_after(at)
             # One address may be deferred again and again while the other is yet to be checked.
-            if is_banned and all(each.assessment.counts_as_healthy for each in states):
+            is_in_dns = all if reply.code < 500 else any
+            if is_banned and is_in_dns(each.assessment.counts_as_healthy for each in states):
                 yield Violation("9", "fail2ban bans the name server", node)
 
 

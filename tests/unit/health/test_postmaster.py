@@ -3,7 +3,7 @@
 import pytest
 from support.smtp.fail2ban import Fail2ban
 
-from rrdns.health.postmaster import asks_for_postmaster, judge_postmaster, judge_sender
+from rrdns.health.postmaster import Jail, asks_for_postmaster, judge_postmaster, judge_sender
 from rrdns.health.state import new_state, next_seconds, overridden, reset, step
 from rrdns.model.targets import (
     Caution,
@@ -41,8 +41,8 @@ def run(letters, *, has_witness=False, addresses=1):
         reply, check = REPLIES[letter], state.checks[KIND]
         if reply.phase == "mail":
             result = judge_sender(reply, IMPLICIT, state.memory)
-        elif asks_for_postmaster(state.memory, check, now, addresses):
-            result = judge_postmaster(reply, IMPLICIT, state.memory, now, addresses)
+        elif asks_for_postmaster(state.memory, check, now, Jail(addresses)):
+            result = judge_postmaster(reply, IMPLICIT, state.memory, now, Jail(addresses))
             refused += [now] * (not reply.ok)
         else:
             result = judge_sender(REPLIES["+"], IMPLICIT, state.memory)
@@ -116,6 +116,19 @@ def test_fail2ban_does_not_ban(letters, addresses, has_witness):
     assert len(refused) >= 3
 
 
+def test_a_series_lasts_until_no_address_of_the_node_has_been_refused_for_ten_minutes():
+    state, refused = run("+55", has_witness=True, addresses=2)
+
+    def asks(now, *others):
+        return asks_for_postmaster(state.memory, state.checks[KIND], now, Jail(2, others))
+
+    last = refused[-1]
+    assert asks(last + 660, last + 25)
+    assert not asks(last + 660, last + 300)
+    assert asks(last + 931, last + 300)
+    assert asks(last + 690, last + 660)
+
+
 def test_a_deferral_that_fail2ban_ignores_is_retried_without_a_pause():
     assert run("+" + "4" * 20 + "++")[0].verdict is Verdict.UP
     assert run("+p+", addresses=4)[0].verdict is Verdict.UP
@@ -138,7 +151,7 @@ def test_a_repeated_refusal_keeps_its_time():
 @pytest.mark.parametrize("addresses", [1, 2, 4])
 def test_an_undrain_or_a_reset_ends_the_pause(addresses):
     def asks(state):
-        return asks_for_postmaster(state.memory, state.checks[KIND], 100.0, addresses)
+        return asks_for_postmaster(state.memory, state.checks[KIND], 100.0, Jail(addresses))
 
     state, _ = run("+555", has_witness=True, addresses=addresses)
     drained = overridden(state, Verdict.DOWN, 100.0, SETTINGS)

@@ -102,7 +102,8 @@ class Checker:
                 self.result = await check_recipient(probe, self.state, None, self.target, helo="a")
             else:
                 self.result = await check_transaction(self.target, self.state, "a", None)
-            self.state = step(self.state, self.kind, self.result, 0.0, self.target.settings)
+            now = asyncio.get_running_loop().time()
+            self.state = step(self.state, self.kind, self.result, now, self.target.settings)
         return self.state.checks[self.kind].verdict
 
 
@@ -188,6 +189,49 @@ async def test_a_node_that_begins_to_verify_the_address_still_passes(name):
             await checker.run()
             assert checker.result.ok
     assert node.refusals == 1
+
+
+@each_check
+@pytest.mark.parametrize("reply", ["550 Administrative prohibition", "451 4.7.1 Not now"])
+async def test_a_node_that_begins_to_mind_letter_case_still_passes(name, reply):
+    node = Node()
+    async with checked(node, name) as checker:
+        await checker.run(2)
+        node.strict = reply
+        for _ in range(3):
+            await checker.run()
+            assert checker.result.ok
+    assert node.refusals == 1
+
+
+@each_check
+async def test_a_refusal_that_looks_like_a_lost_table_ends_when_no_cache_can_be_left(name):
+    node = Node()
+    async with checked(node, name) as checker:
+        await checker.run(2)
+        node.strict = DENIED
+        assert await checker.run(2) is Verdict.DOWN
+        await fast_forward(3 * 3600 - 60)
+        assert await checker.run(2) is Verdict.DOWN
+        await fast_forward(60)
+        assert await checker.run(2) is Verdict.UP
+        await fast_forward(660)
+        assert await checker.run(3) is Verdict.UP
+
+
+@each_check
+@pytest.mark.parametrize("fault", [DEAD, LOST, DENIED])
+async def test_a_fault_that_outlasts_the_cache_ends_with_its_repair(name, fault):
+    node = Node()
+    async with checked(node, name) as checker:
+        await checker.run(2)
+        node.table = fault
+        await checker.run(2)
+        await fast_forward(3 * 3600)
+        node.cache = {}
+        assert await checker.run(2) is Verdict.DOWN
+        node.table = OK
+        assert await checker.run(2) is Verdict.UP
 
 
 @each_check
