@@ -7,7 +7,7 @@ import pytest
 from rrdns.health import state as health
 from rrdns.health.check_state import CheckState
 from rrdns.health.fleet import Fleet, Group, Trait
-from rrdns.health.postmaster import judge_postmaster, judge_sender
+from rrdns.health.postmaster import Jail, judge_postmaster, judge_sender
 from rrdns.health.transaction import judge_messages
 from rrdns.health.witnesses import Undecided, compare, stall_peers
 from rrdns.model.targets import (
@@ -63,7 +63,7 @@ class Nodes:
             result = judge_sender(ACCEPTED, transaction, state.memory)
         else:
             reply = ACCEPTED if letter == "+" else ProbeResult(Reason.REJECTED, "rcpt", 550)
-            result = judge_postmaster(reply, transaction, state.memory, self.now, 1)
+            result = judge_postmaster(reply, transaction, state.memory, self.now, Jail())
         result = replace(result, started_at=self.now)
         if result.suspected:
             self.enter(target, health.suspected(state, result, self.now))
