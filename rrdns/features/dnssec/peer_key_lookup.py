@@ -9,6 +9,7 @@ import ipaddress
 import socket
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
+from itertools import chain
 from typing import NamedTuple
 
 from rrdns.dns.client.exchange import encoded, exchange
@@ -38,6 +39,7 @@ class PeerKeyQuery(NamedTuple):
     - `unknown`: name servers that cannot be queried, because no zone of this server has their
       addresses.
     - `earlier`: the servers that `peers.servers` lists before this one.
+    - `aliases`: those of `others` whose silence means nothing; see `_aliases`.
     """
 
     apex: Name | None
@@ -45,6 +47,7 @@ class PeerKeyQuery(NamedTuple):
     place: int = 0
     unknown: tuple[Name, ...] = ()
     earlier: tuple[Endpoint, ...] = ()
+    aliases: frozenset[Endpoint] = frozenset()
 
 
 def secondaries(config: Config) -> Iterator[Endpoint]:
@@ -88,7 +91,38 @@ def peer_key_query(
         # No known address is ours, so the one unknown name server must be this server.
         unknown.clear()
     asked = tuple(dict.fromkeys([*others, *more]))
-    return PeerKeyQuery(apex, asked, place, tuple(unknown), earlier)
+    aliases = _aliases(config, by_name, peers, others, is_named=True in ours)
+    return PeerKeyQuery(apex, asked, place, tuple(unknown), earlier, aliases)
+
+
+def _aliases(
+    config: Config,
+    by_name: Mapping[Name, Sequence[str]],
+    peers: Collection[Endpoint],
+    others: Collection[Endpoint],
+    *,
+    is_named: bool,
+) -> frozenset[Endpoint]:
+    """Return the NS addresses that are only a second address of this server or of another one.
+
+    This machine may have no route to them: they are the IPv6 address of a server that has IPv4 too,
+    or public addresses behind NAT. An unfamiliar address counts as the latter if there are no more
+    of them than servers (this one and its peers) whose address is in no NS record. `is_named` says
+    whether this server's is in one.
+    """
+    addresses = set(chain.from_iterable(by_name.values()))
+    first = {
+        address
+        for own in by_name.values()
+        for address in [each for each in own if ":" not in each] or own
+    }
+    known = {each.address for each in (*peers, *secondaries(config))}
+    unfamiliar = {each for each in first - known if not _is_ours(config, each)}
+    unnamed = (not is_named) + sum(peer.address not in addresses for peer in peers)
+    aliases = addresses - first - known
+    if len(unfamiliar) + sum(not own for own in by_name.values()) <= unnamed:
+        aliases |= unfamiliar
+    return frozenset(each for each in others if each.address in aliases)
 
 
 def _goes_first(
@@ -155,7 +189,12 @@ async def query_peer_keys(
         results = await asyncio.gather(
             *(_query(each.apex, rrtype, one, until, at_once) for one in each.others)
         )
-        return {server: keys for seen in results for server, keys in seen.items()}
+        return {
+            server: keys
+            for seen in results
+            for server, keys in seen.items()
+            if keys is not None or server not in each.aliases
+        }
 
     return await asyncio.gather(*map(ask, queries))
 
