@@ -115,6 +115,19 @@ def follow_servers(
     return Decision((), confirmed)
 
 
+def follow_copy(
+    keys: Sequence[Key], served: frozenset[bytes], old_seconds: int, now: int
+) -> Sequence[Key]:
+    """Return the keys that change because this server has only now read a rollover's new key.
+
+    The times in copied files are too early if the reload came late: caches still hold this server's
+    answers with the DNSKEYs in `served`.
+    """
+    if phase(keys, now) not in (Phase.NEW_KEY, Phase.NEW_DS):
+        return ()
+    return follow_servers(keys, now, [served], 0, old_seconds, now).changed
+
+
 def _start_again(keys: Sequence[Key], confirmed: int, old_seconds: int, now: int) -> Decision:
     """Start the wait for the new key to reach all caches again."""
     before, ready = _new_ds_time(keys), now + old_seconds + PUBLISH_SECONDS

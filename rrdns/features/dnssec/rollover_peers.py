@@ -8,7 +8,12 @@ from collections.abc import Awaitable, Callable, Collection, Mapping
 from contextlib import AsyncExitStack
 from typing import NamedTuple
 
-from rrdns.features.dnssec.peer_key_lookup import Seen, peer_key_query, query_peer_keys
+from rrdns.features.dnssec.peer_key_lookup import (
+    PeerKeyQuery,
+    Seen,
+    peer_key_query,
+    query_peer_keys,
+)
 from rrdns.features.dnssec.service import Signing
 from rrdns.features.dnssec.shared_keys import profile_of
 from rrdns.features.dnssec.zones import Holder
@@ -63,14 +68,15 @@ class RolloverPeers(Component):
 
     async def poll(self, holders: Collection[Holder]) -> None:
         """Query the name servers of these zones and profiles now, and call `follow`."""
-        config = self._publisher.config
         asked = {holder: self._representative(holder) for holder in holders}
-        queries = {holder: peer_key_query(config, holder) for holder in set(asked.values())}
+        queries = {holder: self._query(holder) for holder in set(asked.values())}
         results = await query_peer_keys(queries.values(), _QUERY_SECONDS)
         now, found = time.monotonic(), dict[Holder, Answers]()
         for (holder, query), seen in zip(queries.items(), results, strict=True):
             servers = () if query.apex is None else query.others
-            answers = Answers({server: seen.get(server) for server in servers})
+            answers = Answers(
+                {one: seen.get(one) for one in servers if one in seen or one not in query.aliases}
+            )
             if answers.silent:
                 since = self._silent_since.setdefault(holder, now)
                 answers = answers._replace(silent_seconds=now - since)
@@ -80,6 +86,15 @@ class RolloverPeers(Component):
         latest = {holder: found[each] for holder, each in asked.items()}
         self.answers |= latest
         await self._follow(latest)
+
+    def _query(self, holder: Holder) -> PeerKeyQuery:
+        """Return the query for a zone or profile; a profile may have only hosted zones."""
+        query = peer_key_query(self._publisher.config, holder)
+        if query.apex is not None:
+            return query
+        zones = (each for each in self._signing.current.keys if isinstance(each, bytes))
+        hosted = (apex for apex in zones if self._representative(apex) == holder)
+        return query._replace(apex=next(hosted, None))
 
     def _representative(self, holder: Holder) -> Holder:
         """Return the profile for a hosted zone that has its keys: one query covers them all."""

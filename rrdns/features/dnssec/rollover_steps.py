@@ -23,14 +23,13 @@ from rrdns.features.dnssec.rollover import (
     ParentState,
     Phase,
     compare,
-    outdated_seconds,
     phase,
 )
 from rrdns.features.dnssec.rollover_peers import Answers, RolloverPeers
 from rrdns.features.dnssec.service import Signing
-from rrdns.features.dnssec.shared_keys import profile_of
+from rrdns.features.dnssec.shared_keys import new_key_seconds, profile_of
 from rrdns.features.dnssec.signed_zone_list import holder_text
-from rrdns.features.dnssec.zones import Holder, contents_of
+from rrdns.features.dnssec.zones import Holder
 from rrdns.model.abridged import abridged
 from rrdns.model.names import Name
 from rrdns.service.component import Component
@@ -118,7 +117,7 @@ class RolloverSteps(Component):
             keys_seen = list(seen.values())
             if self._asks_for_nothing(holder, keys, now):
                 keys_seen = [each for each in keys_seen if each is not None]
-            old_seconds = outdated_seconds(contents_of(self._publisher.config, holder))
+            old_seconds = new_key_seconds(self._publisher.config, holder)
             return evidence.follow_servers(
                 keys, confirmed, keys_seen, silent_seconds, old_seconds, now
             )
@@ -226,8 +225,8 @@ class RolloverSteps(Component):
         name = holder_text(holder)
         return (
             f"{answers.silent} does not answer for {name}, so the new DS must wait: bring that"
-            " server back with a copy of the key files. If it has them or is gone for good, run"
-            f" `rrdns dnssec roll {name} --key-seen`"
+            " server back with a copy of the key files. If it has them, is gone for good, or is"
+            f" this server behind NAT, run `rrdns dnssec roll {name} --key-seen`"
         )
 
     def _parent_text(self, holder: Holder) -> str | None:

@@ -15,7 +15,7 @@ from functools import cache, partial
 from itertools import chain
 from pathlib import Path
 
-from rrdns.features.dnssec.evidence import has_step_after, held
+from rrdns.features.dnssec.evidence import follow_copy, has_step_after, held
 from rrdns.features.dnssec.first_keys import (
     FirstKeyError,
     ForeignKeyError,
@@ -28,7 +28,13 @@ from rrdns.features.dnssec.keys import Key, changes
 from rrdns.features.dnssec.model import Signed
 from rrdns.features.dnssec.peer_key_lookup import peer_key_query
 from rrdns.features.dnssec.rollover import Phase, phase
-from rrdns.features.dnssec.shared_keys import following, profile_of, with_earlier_keys
+from rrdns.features.dnssec.shared_keys import (
+    following,
+    new_key_seconds,
+    profile_of,
+    take,
+    with_earlier_keys,
+)
 from rrdns.features.dnssec.signed_zone_list import Memory, holder_text
 from rrdns.features.dnssec.signer import Signer, Windows
 from rrdns.features.dnssec.store import SignedFile
@@ -281,7 +287,8 @@ class Signing(Component):
                     troubles[holder] = error
                     continue
             if holder_keys:
-                keys[holder] = following(config, directory, holder, holder_keys, keys, now)
+                holder_keys = following(config, directory, holder, holder_keys, keys, now)
+                keys[holder] = self._delayed(config, directory, holder, holder_keys, now)
             elif holder_keys is None or (before and holder not in before.signed):
                 # A zone that is signed again after a withdrawal also needs a first key.
                 without.append(holder)
@@ -349,6 +356,24 @@ class Signing(Component):
                 holder for holder, error in troubles.items() if isinstance(error, ForeignKeyError)
             ),
         )
+
+    def _delayed(
+        self,
+        config: Config,
+        directory: KeyDirectory,
+        holder: Holder,
+        keys: tuple[Key, ...],
+        now: int,
+    ) -> tuple[Key, ...]:
+        """Return the keys, with a later time for the new DS if this server gets a new key late."""
+        served = frozenset(key.dnskey for key in self.current.keys.get(holder, keys))
+        if all(key.dnskey in served for key in keys):
+            return keys
+        changed = follow_copy(keys, served, new_key_seconds(config, holder), now)
+        with suppress(KeyFileError):
+            take(directory, holder, changed)
+        by_dnskey = {key.dnskey: key for key in changed}
+        return tuple(by_dnskey.get(key.dnskey, key) for key in keys)
 
     def _held(
         self, config: Config, holder: Holder, keys: tuple[Key, ...], now: int

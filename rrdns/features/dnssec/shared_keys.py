@@ -11,12 +11,16 @@ from dataclasses import replace
 
 from rrdns.features.dnssec.key_directory import KeyDirectory, KeyFileError
 from rrdns.features.dnssec.keys import Key
-from rrdns.features.dnssec.rollover import first_timing
+from rrdns.features.dnssec.rollover import PROPAGATION_SECONDS, first_timing, outdated_seconds
 from rrdns.features.dnssec.zones import Holder, contents_of, owner_of
 from rrdns.model.names import Name
 from rrdns.model.settings import Config
 
 Keys = tuple[Key, ...]
+
+# Resolvers cap TTLs at a week (RFC 8767, section 4), which limits how long a customer can delay a
+# rollover.
+_MAX_HOSTED_SECONDS = 7 * 86400 + PROPAGATION_SECONDS
 
 
 def with_earlier_keys(
@@ -100,6 +104,17 @@ def profile_of(config: Config, holder: Holder) -> str | None:
     """Return the profile of a customer's hosted zone; None for other zones and for profiles."""
     whole = None if isinstance(holder, str) else config.zones[holder].whole
     return None if whole is None else whole.profile
+
+
+def new_key_seconds(config: Config, holder: Holder) -> int:
+    """Return for how long caches may lack a new key; a profile waits for its hosted zones too."""
+
+    def of(each: Holder) -> int:
+        seconds = outdated_seconds(contents_of(config, each))
+        return seconds if profile_of(config, each) is None else min(seconds, _MAX_HOSTED_SECONDS)
+
+    zones = config.zones if isinstance(holder, str) else ()
+    return max(map(of, [holder, *(apex for apex in zones if profile_of(config, apex) == holder)]))
 
 
 def like_others(config: Config, holder: Holder, found: Mapping[Holder, Keys], now: int) -> Keys:

@@ -5,6 +5,7 @@ from support.worlds.signing import make_key
 
 from rrdns.features.dnssec.evidence import (
     HELD,
+    follow_copy,
     follow_domains,
     follow_failed_lookup,
     follow_lookup,
@@ -119,3 +120,12 @@ def test_the_operator_vouches_for_silent_servers():
     assert note_key_seen(ROLLING, 9000, 9000) == 9000
     with pytest.raises(UnsafeError, match="no new key is waiting"):
         note_key_seen(ENDING, 30000, 30000)
+
+
+@pytest.mark.parametrize(
+    ("keys", "now", "ready"),
+    [(ROLLING, 1100, []), (ROLLING, 5000, [12002]), (ROLLING, 9000, [16002]), (ENDING, 9000, [])],
+)
+def test_a_key_that_is_read_late_gets_its_full_wait(keys, now, ready):
+    changed = follow_copy(keys, ONLY_OLD, 7000, now)
+    assert [key.timing.sync_publish for key in changed if key.dnskey == NEW.dnskey] == ready

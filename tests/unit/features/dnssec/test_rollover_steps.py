@@ -13,13 +13,14 @@ from support.worlds.signing import make_key
 from rrdns.features.dnssec import (
     first_keys,
     parent_watch,
+    peer_key_lookup,
     rollover_peers,
     rollover_service,
     rollover_steps,
     service,
 )
 from rrdns.features.dnssec.key_directory import KeyDirectory, KeyFileError
-from rrdns.features.dnssec.rollover import UnsafeError
+from rrdns.features.dnssec.rollover import UnsafeError, begin_roll
 from rrdns.features.dnssec.rollover_service import Rollovers
 from rrdns.model.names import from_text
 from rrdns.model.rrtypes import CDS
@@ -277,3 +278,58 @@ async def test_a_server_that_waits_for_a_key_generates_none_while_the_peer_is_do
     await world.restart()
     assert not world.signing.current.keys
     assert "127.0.0.1 gives no answer for it now" in " ".join(world.signing.troubles())
+
+
+async def test_a_profile_with_only_hosted_zones_waits_for_the_peer(world):
+    soa = "@ 60 SOA ns.a.test. a.a.test. 1 1 1 1 1\n@ 60 NS ns.a.test.\n"
+    (world.directory / "hosted.test.zone").write_text(soa)
+    world.peer.failing.add("hosted.test.")
+    world.configure(CUSTOMERS.replace(" names: [a.test, b.test],", ""), has_peer=True)
+    await world.restart()
+    old = world.ds("hosted.test")
+    await world.rolling.roll(PROFILE)
+    await world.restart(after=3 * HOUR)
+    await world.says("does not answer for profile:default", PROFILE)
+    assert world.ds("hosted.test") == old
+
+
+async def test_a_late_reload_of_copied_keys_does_not_ask_for_the_new_ds(world):
+    await world.restart()
+    await world.restart(after=DAY)
+    (old,), now = world.signing.current.keys[ZONE], int(world.now)
+    timing, changed = begin_roll([old], HOUR, now)
+    world.now += 3 * HOUR
+    for key in (*changed, KeyDirectory.make(ZONE, old.algorithm, timing, [old.tag])):
+        KeyDirectory(world.directory / "keys").write(key)
+    await world.reload()
+    assert (world.report()["state"], world.cds_tags()) == ("new key", [old.tag])
+    await world.restart()
+    assert world.cds_tags() == [old.tag]
+    await world.restart(after=3 * HOUR)
+    assert world.report()["state"] == "new DS"
+
+
+async def test_a_single_server_behind_nat_does_not_wait_for_itself(world, monkeypatch):
+    async def no_reply(*_):
+        return None
+
+    monkeypatch.setattr(peer_key_lookup, "exchange", no_reply)
+    text = world.path.read_text().replace("198.51.100.53, ns2: 203.0.113.53", "127.0.0.9")
+    text = text.replace(", ns2.example.com.: []", "")
+    world.path.write_text(text.replace("server: {", "server: {listen: '127.0.0.8:53', "))
+    await world.restart()
+    await world.restart(after=DAY)
+    await until(lambda: not world.signing.current.changing)
+    assert (len(world.cds_tags()), world.report()["trouble"]) == (1, None)
+
+
+@pytest.mark.parametrize(("ttl", "days"), [(DAY, 1), (365 * DAY, 7)])
+async def test_a_profile_waits_for_the_ttl_of_its_hosted_zones(world, ttl, days):
+    soa = f"@ {ttl} SOA ns.a.test. a.a.test. 1 1 1 1 1\n@ 60 NS ns.a.test.\n"
+    (world.directory / "hosted.test.zone").write_text(soa)
+    world.configure(CUSTOMERS)
+    await world.restart()
+    await world.rolling.roll(PROFILE)
+    for after, state in ((days * DAY - HOUR, "new key"), (3 * HOUR, "new DS")):
+        await world.restart(after=after)
+        assert [world.report(name)["state"] for name in (PROFILE, "hosted.test")] == [state] * 2
