@@ -5,6 +5,7 @@ from contextlib import suppress
 from typing import NamedTuple
 
 from rrdns.config.lists.claims import Lists
+from rrdns.config.lists.former_lists import former_lists
 from rrdns.config.lists.list_log import has_many_changes, read_list
 from rrdns.config.lists.name_validation import read_texts
 from rrdns.config.lists.served import needs_fetch
@@ -40,8 +41,6 @@ async def find_contents(
     sources = config.sources.others
     if not sources:
         return {}
-    from rrdns.features.domain_sources.config import former_lists
-
     on_disk = await saved.digests(sources)
     in_memory = {each.name: each.digest for each in before.sources.others if each.name in known}
     former = former_lists({**on_disk, **in_memory}, sources)

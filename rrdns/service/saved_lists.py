@@ -9,6 +9,7 @@ from pathlib import Path
 from rrdns.config.files.loader import LoadResult
 from rrdns.config.lists.claims import Lists
 from rrdns.config.lists.domains import as_lines
+from rrdns.config.lists.former_lists import former_lists
 from rrdns.config.lists.list_log import change_text, digest_of, read_list, whole_text
 from rrdns.model.domain_changes import Changes
 from rrdns.model.domains import DomainMap
@@ -224,8 +225,6 @@ def saved_contents(directory: str, *configs: Config) -> list[dict[str, DomainMap
     """
     if not any(config.sources.others for config in configs):
         return [{} for _ in configs]
-    from rrdns.features.domain_sources.config import former_lists
-
     beginnings = ListFiles(Path(directory)).beginnings()
     digests = {name: digest_of(line) for name, line in beginnings.items()}
 

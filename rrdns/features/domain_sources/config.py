@@ -5,7 +5,7 @@ Each kind of source has a module in this package, with a subclass of `Origin`.
 
 import posixpath
 from abc import ABC, abstractmethod
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from hashlib import sha256
 from typing import NamedTuple, Self
 
@@ -103,16 +103,3 @@ def read_sources(
             digest = sha256("\0".join(checked.decisive).encode()).hexdigest()[:_DIGITS]
             sources[unique] = Source(unique, entry.profile, checked, origin.shown_before, digest)
     return tuple(sources.values())
-
-
-def former_lists(before: Mapping[str, str], sources: Sequence[Source]) -> dict[str, str]:
-    """Map the name of each source to the name under which its list was saved, if any.
-
-    `before` maps the names of saved lists to their digests. A source gets the saved list that has
-    the same digest. If there is none, it gets the unclaimed list of the same name, because the
-    operator may only have corrected the query.
-    """
-    names = {digest: name for name, digest in reversed([*before.items()]) if digest}
-    former = {source.name: names[source.digest] for source in sources if source.digest in names}
-    free = before.keys() - former.values()
-    return {source.name: source.name for source in sources if source.name in free} | former

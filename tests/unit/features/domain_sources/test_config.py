@@ -5,8 +5,9 @@ from pathlib import Path
 import pytest
 
 from rrdns.config.files.loader import LoadResult, load
+from rrdns.config.lists.former_lists import former_lists
 from rrdns.features.domain_sources.command import Command
-from rrdns.features.domain_sources.config import ApiDomains, former_lists
+from rrdns.features.domain_sources.config import ApiDomains
 from rrdns.features.domain_sources.sql import SqlQuery
 from rrdns.features.domain_sources.url import WebPage
 from rrdns.model.errors import ConfigError
