@@ -199,7 +199,7 @@ groups:
           description: >-
             The transaction check cannot tell whether this node filters mail. Check whether its
             filter is broken, or lets mail from rrdns through unscanned. If the node scans mail only
-            after accepting it, remove its `samples` setting and monitor the filter with the rrdns
+            after accepting it, give it its own `samples: []` and monitor the filter with the rrdns
             agent.
           runbook: docs/troubleshooting.md#a-check-has-a-warning
 
@@ -231,7 +231,7 @@ groups:
           runbook: docs/agent.md#drain-a-node
 
       - alert: RrdnsHostDegraded
-        expr: rrdns_host_degraded == 1
+        expr: rrdns_host_degraded == 1 unless rrdns_host_drained == 1
         for: 20s
         labels: {severity: page}
         annotations:
@@ -244,7 +244,7 @@ groups:
           runbook: docs/troubleshooting.md#most-or-all-nodes-are-down
 
       - alert: RrdnsFailOpen
-        expr: rrdns_host_failopen == 1
+        expr: rrdns_host_failopen == 1 unless rrdns_host_drained == 1
         for: 20s
         labels: {severity: page}
         annotations:

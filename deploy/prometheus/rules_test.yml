@@ -67,6 +67,19 @@ tests:
               description: "Too few addresses are healthy, so rrdns returns addresses that fail their checks. If another MX host is healthy, rrdns returns the least harmful ones, so that senders soon try that host. Healthy IPv6 addresses do not prevent this for IPv4. Either the nodes are down or ns1:9353 cannot reach them: `rrdns status` shows the reason for each."
               runbook: docs/troubleshooting.md#most-or-all-nodes-are-down
 
+  - name: a host that lacks addresses only because of drains
+    interval: 1m
+    input_series:
+      - series: rrdns_host_degraded{job="rrdns", instance="ns1:9353", host="mx1.example.com.", family="ipv6"}
+        values: 1x10
+      - series: rrdns_host_failopen{job="rrdns", instance="ns1:9353", host="mx1.example.com.", family="ipv6"}
+        values: 1x10
+      - series: rrdns_host_drained{job="rrdns", instance="ns1:9353", host="mx1.example.com.", family="ipv6"}
+        values: 1x10
+    alert_rule_test:
+      - {eval_time: 5m, alertname: RrdnsHostDegraded, exp_alerts: []}
+      - {eval_time: 5m, alertname: RrdnsFailOpen, exp_alerts: []}
+
   - name: a server that cannot check
     interval: 1m
     input_series:
@@ -867,7 +880,7 @@ tests:
           - exp_labels: {severity: ticket, job: rrdns, instance: "ns1:9353", node: server2, role: primary, address: 192.0.2.21, port: "25", check: transaction, warning: never_refused}
             exp_annotations:
               summary: "server2 (192.0.2.21) has never refused a test spam or virus"
-              description: "The transaction check cannot tell whether this node filters mail. Check whether its filter is broken, or lets mail from rrdns through unscanned. If the node scans mail only after accepting it, remove its `samples` setting and monitor the filter with the rrdns agent."
+              description: "The transaction check cannot tell whether this node filters mail. Check whether its filter is broken, or lets mail from rrdns through unscanned. If the node scans mail only after accepting it, give it its own `samples: []` and monitor the filter with the rrdns agent."
               runbook: docs/troubleshooting.md#a-check-has-a-warning
       - {eval_time: 14m, alertname: RrdnsCheckWarning, exp_alerts: []}
       - eval_time: 16m

@@ -38,8 +38,9 @@ class Trait(Enum):
     - REJECTS: it rejects the postmaster or the control, and has not been removed for that.
     - UNCHECKED: it has no result yet.
     - HAS_PASSED and ALWAYS_FAILED describe its past, so they last through outages and restarts.
-    - UP: it is up, and its transaction check is configured. This has no subject and no family.
-    - MAY_BE_SLOW: the same, and its latest transaction was no quick pass.
+    - UP: its transaction check is configured, and it is up or only waits for that check's result.
+      This has no subject and no family.
+    - MAY_BE_SLOW: the same, and its latest transaction was slow or failed.
     """
 
     PASSES = auto()
@@ -74,6 +75,7 @@ class Fleet:
 
     def __init__(self) -> None:
         self._entries: dict[TargetKey, _Entry] = {}
+        self._addresses: defaultdict[tuple[str, Family], set[TargetKey]] = defaultdict(set)
         self._changed: dict[TargetKey, None] = {}
         self._groups: dict[TargetKey, frozenset[Group]] = {}
         self._members: defaultdict[Group, dict[str, set[TargetKey]]] = defaultdict(dict)
@@ -83,7 +85,13 @@ class Fleet:
     def note(self, node: str, target: Target, state: TargetState) -> None:
         """Record a target's current state. A target keeps its node for the life of the index."""
         self._entries[target.key] = _Entry(node, target, state)
+        self._addresses[node, target.family].add(target.key)
         self._changed[target.key] = None
+
+    def siblings(self, target: Target) -> dict[TargetKey, TargetState]:
+        """Return the states of the addresses that a target's node has in its family."""
+        keys = self._addresses[self._entries[target.key].node, target.family]
+        return {key: self._entries[key].state for key in keys}
 
     def count(self, group: Group, target: Target) -> int:
         """Return how many other nodes are in a group."""
@@ -158,13 +166,20 @@ def _groups(target: Target, state: TargetState) -> Iterator[Group]:
     settings = target.settings.transaction
     if settings is None:
         return
-    if state.verdict is Verdict.UP and not settings.is_implicit:
+    if not settings.is_implicit and (state.verdict is Verdict.UP or _is_returning(state)):
         yield Group(Trait.UP)
         if not was_quick(state, settings):
             yield Group(Trait.MAY_BE_SLOW)
     for subject in _subjects(settings):
         for trait in _traits(subject, state):
             yield Group(trait, subject, target.family)
+
+
+def _is_returning(state: TargetState) -> bool:
+    """Return whether a target waits for its checks, as all do after a shared outage or a reset."""
+    is_pending = state.assessment.is_pending and not state.failed
+    is_waiting = is_pending or state.returned_at is not None
+    return is_waiting and state.is_reachable and not state.fast.is_local
 
 
 def _subjects(settings: TransactionSettings) -> tuple[str, ...]:

@@ -23,7 +23,6 @@ from rrdns.health.state import (
     COMPARE_SECONDS,
     TargetState,
     damped,
-    expired,
     new_state,
     next_seconds,
     outvoted,
@@ -39,6 +38,7 @@ from rrdns.health.witnesses import Undecided, compare
 from rrdns.model.assessment import Assessments
 from rrdns.model.targets import (
     Caution,
+    Check,
     CheckKind,
     CheckWarning,
     ProbeResult,
@@ -54,6 +54,7 @@ from rrdns.prober.command_check import MAX_COMMANDS, CommandRunner, check_comman
 from rrdns.prober.helo_name import HeloName
 from rrdns.prober.pacer import Pacer, Run
 from rrdns.prober.probe import Prober
+from rrdns.prober.spelling_check import check_recipient
 from rrdns.prober.state_log import log_changes, log_tlsa, log_warnings
 from rrdns.prober.transaction_check import check_transaction
 
@@ -275,7 +276,10 @@ class Scheduler:
                 self._take(run, CheckKind.FAST, counted)
 
         helo = watched.target.settings.helo or self._helo.text
-        result = await self._prober(watched.target, helo=helo, on_verdict=on_verdict)
+        prober = self._prober
+        if watched.target.settings.check is Check.RCPT:
+            prober = partial(check_recipient, prober, watched.state, self._fleet)
+        result = await prober(watched.target, helo=helo, on_verdict=on_verdict)
         fast = watched.state.fast
         if counted is not None and fast.last is counted:
             # The result was counted before QUIT. Update its timings to include QUIT, without
@@ -477,7 +481,7 @@ class Scheduler:
         stuck = []
         self.starved = sum(watched.is_starved(now) for watched in self._watched.values())
         for key, watched in self._watched.items():
-            if (state := expired(watched.state, now, watched.target.settings)) is not watched.state:
+            if (state := watched.aged(now)) is not watched.state:
                 self._enter(watched, state)
             if watched.is_stuck(now) and watched.is_stuck(now - agenda.waiting_seconds(key, now)):
                 stuck.append(key)

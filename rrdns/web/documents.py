@@ -130,6 +130,7 @@ class HostEntry(TypedDict):
     withheld: NotRequired[bool]
     failopen: bool
     degraded: bool
+    drained: bool
     addresses: list[str]
     leads: dict[str, int]
     recent_leads: dict[str, int]
@@ -209,6 +210,7 @@ class SecondaryEntry(TypedDict):
     address: str
     port: int
     behind: int
+    ahead: NotRequired[int]
     late: NotRequired[int]
     refuses: NotRequired[bool]
     last_notify: NotifyEntry | None

@@ -173,6 +173,7 @@ def _host(view: View, host: Host, selection: Selection) -> HostEntry:
         "family": str(selection.family),
         "failopen": selection.failopen,
         "degraded": selection.degraded,
+        "drained": selection.drained,
         "addresses": answered,
         "leads": leads,
         "recent_leads": {
