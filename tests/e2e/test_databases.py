@@ -2,6 +2,7 @@
 
 import asyncio
 from collections.abc import Iterator
+from hashlib import sha1
 from pathlib import Path
 
 import pytest
@@ -304,3 +305,30 @@ async def test_a_password_may_have_any_character(running: Database, tmp_path: Pa
             assert await SqlFetcher(settings).fetch() == {None: b"a.test\n"}
         finally:
             execute(change.format(PASSWORD))
+
+
+@pytest.mark.parametrize("shared_database", ["mariadb"], indirect=True)
+async def test_a_mysql_password_may_be_set_in_latin_1_or_utf_8(
+    running: Database, tmp_path: Path
+) -> None:
+    password = "schl\u00fcssel"
+    (tmp_path / "password").write_text(password, encoding="utf-8")
+    settings = SqlQuery(
+        url=running.url, password_file=str(tmp_path / "password"), query="select 'a.test'"
+    )
+    with running.session() as execute:
+
+        def failed_logins() -> int:
+            return int(execute("show global status like 'Aborted_connects'").one()[1])
+
+        try:
+            for encoding in ("latin-1", "utf-8", "latin-1"):
+                octets = password.encode(encoding)
+                digest = sha1(sha1(octets).digest()).hexdigest().upper()
+                execute(f"set password = '*{digest}'")
+                assert await SqlFetcher(settings).fetch() == {None: b"a.test\n"}
+                before = failed_logins()
+                assert await SqlFetcher(settings).fetch() == {None: b"a.test\n"}
+                assert failed_logins() == before
+        finally:
+            execute(f"set password = password('{PASSWORD}')")

@@ -45,7 +45,11 @@ _REFUSED = re.compile("denied|authentication failed")
 _NOT_ALONE = re.compile(r"""\s|.*(?:\s$|\n)|(["']).*\1$|\[|pass\w*\s*[=:]""", re.IGNORECASE)
 # TLS options of other MySQL clients, which are rejected with advice to use ssl_ca.
 _TLS = frozenset({"ssl", "sslmode", "ssl-mode", "ssl_mode", "useSSL", "tls"})
+_ACCESS_DENIED = 1045
 _making = threading.Lock()
+# The order in which to try the encodings of each account's password. The one that worked goes
+# first, because repeated failed logins can get a host banned.
+_encodings: dict[str, tuple[str, str]] = {}
 
 
 def prepare(url: str) -> None:
@@ -115,15 +119,10 @@ def connected(url: "URL", seconds: float) -> "Iterator[Connection]":
     Without the timeout, abandoned queries would keep running and pile up in the database. All
     database and driver errors are raised as FetchError.
     """
-    from sqlalchemy import create_engine
     from sqlalchemy.exc import SQLAlchemyError
-    from sqlalchemy.pool import NullPool
 
     try:
-        with _making:
-            # Hold the lock because the first engine of each kind imports modules.
-            engine = create_engine(url, poolclass=NullPool, connect_args=_arguments(url, seconds))
-        connection = engine.connect()
+        connection = _log_in(url, _arguments(url, seconds))
     except SQLAlchemyError as error:
         message = reason(error, url)
         if url.password and _REFUSED.search(message) and _NOT_ALONE.match(str(url.password)):
@@ -148,19 +147,49 @@ def connected(url: "URL", seconds: float) -> "Iterator[Connection]":
             raise _failed(error, url) from None
 
 
+def _log_in(url: "URL", arguments: dict[str, Any]) -> "Connection":
+    """Connect; for MySQL, try a password in Latin-1 and in UTF-8.
+
+    MySQL compares bytes, so the right encoding is that of the client that has set the password.
+    """
+    from sqlalchemy.exc import DBAPIError
+
+    password = url.password or ""
+    if url.get_backend_name() != "mysql" or password.isascii():
+        return _connect(url, arguments)
+    if max(password) > "\xff":
+        return _connect(url, {**arguments, "password": password.encode()})
+    account = str(url)
+    first, second = _encodings.get(account, ("latin-1", "utf-8"))
+    try:
+        return _connect(url, {**arguments, "password": password.encode(first)})
+    except DBAPIError as error:
+        if getattr(error.orig, "args", ())[:1] != (_ACCESS_DENIED,):
+            raise
+    connection = _connect(url, {**arguments, "password": password.encode(second)})
+    _encodings[account] = second, first
+    return connection
+
+
+def _connect(url: "URL", arguments: dict[str, Any]) -> "Connection":
+    from sqlalchemy import create_engine
+    from sqlalchemy.pool import NullPool
+
+    with _making:
+        # Hold the lock because the first engine of each kind imports modules.
+        engine = create_engine(url, poolclass=NullPool, connect_args=arguments)
+    return engine.connect()
+
+
 def _arguments(url: "URL", seconds: float) -> dict[str, Any]:
     kind = url.get_backend_name()
     if kind == "sqlite":
         return {"timeout": CONNECT_SECONDS}
-    defaults: dict[str, Any]
     if kind == "postgresql":
         # Set client_encoding: a database without an encoding would return bytes instead of text.
         defaults = {"connect_timeout": CONNECT_SECONDS, "client_encoding": "utf8", **_LIVELINESS}
     else:
         defaults = {"connect_timeout": CONNECT_SECONDS, "read_timeout": seconds + CONNECT_SECONDS}
-        if url.password and url.query.get("charset") != "latin1":
-            # PyMySQL would send the password in Latin-1, whatever the connection's character set.
-            defaults["password"] = url.password.encode()
     return {key: value for key, value in defaults.items() if key not in url.query}
 
 
