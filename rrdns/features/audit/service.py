@@ -211,7 +211,11 @@ class Audits(Component):
         default = wanted.get(default_profile(config.profiles) or "") or expected(config, None)
         listed = _listed(self._settings.domains_file, config.profiles)
         subjects = chain(
-            ((domain, wanted[profile.name]) for domain, profile in config.domains.items()),
+            (
+                (domain, wanted[profile.name])
+                for domain, profile in config.domains.items()
+                if domain not in config.zones
+            ),
             expected_of_zones(config, wanted),
             (
                 (domain, wanted.get(name or "", default))

@@ -60,7 +60,9 @@ def peer_key_query(
 ) -> PeerKeyQuery:
     """Return the other name servers of a zone or profile, followed by the servers in `more`."""
     if isinstance(holder, str):
-        apex = next((name for name, own in config.domains.items() if own.name == holder), None)
+        members = (name for name, own in config.domains.items() if own.name == holder)
+        # A hosted zone has its own keys, even if a list names it too.
+        apex = next((name for name in members if name not in config.zones), None)
         contents = config.profiles[holder].contents
     else:
         apex, contents = holder, config.zones[holder].contents

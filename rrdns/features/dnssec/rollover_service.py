@@ -150,7 +150,9 @@ class Rollovers(Component):
         except ValueError as error:
             raise UnsafeError(str(error)) from None
         apex = None if isinstance(holder, str) else holder
-        profile = None if apex is None else self._publisher.config.domains.get(apex)
+        config = self._publisher.config
+        # A hosted zone has its own keys, even if a list names it too.
+        profile = None if apex is None or apex in config.zones else config.domains.get(apex)
         if profile is not None:
             holder = profile.name
         current = self._signing.current

@@ -17,6 +17,8 @@ from rrdns.features.audit.model import AUDIT, AuditSettings
 from rrdns.features.audit.report import Report
 from rrdns.features.audit.service import Audits
 from rrdns.features.audit.store import AuditFile
+from rrdns.model.domains import DomainMap
+from rrdns.model.names import from_text
 from rrdns.model.settings import Config
 from rrdns.service.publisher import Publisher
 from rrdns.web.concerns import Level
@@ -143,6 +145,9 @@ async def test_listed_domains_use_the_default_profile_and_are_audited_once(tmp_p
     (tmp_path / "more.txt").write_text("more.test\nslow.test\nwaiting.test\n")
     with fake_resolver(*RECORDS) as resolver:
         config = _with(load(tmp_path / "rrdns.yaml").config, resolver=resolver.endpoint)
+        # A fetched list names a hosted zone too.
+        also = {from_text("waiting.test"): config.profiles["parked"]}
+        config = replace(config, domains=DomainMap.of(config.domains).changed(also))
         part = Audits(Publisher(config), lambda: None)
         async with AsyncExitStack() as stack:
             await part.start(stack)

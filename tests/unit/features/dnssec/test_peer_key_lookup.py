@@ -1,5 +1,6 @@
 """Tests finding a zone's other name servers and querying their DNSKEY records."""
 
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -138,3 +139,12 @@ async def test_a_server_shows_its_keys_or_none_or_says_nothing() -> None:
         None,
         None,
     ]
+
+
+def test_a_listed_domain_with_a_zone_does_not_stand_for_its_profile(tmp_path: Path) -> None:
+    path = tmp_path / "rrdns.yaml"
+    path.write_text(TEXT.format(listen="127.0.0.9:5399", first="127.0.0.9"))
+    config = load(path).config
+    names = ZONE, from_text("a.test")
+    config = replace(config, domains=dict.fromkeys(names, config.profiles["default"]))
+    assert peer_key_query(config, "default").apex == from_text("a.test")

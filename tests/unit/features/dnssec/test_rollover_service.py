@@ -2,6 +2,7 @@
 
 from collections.abc import AsyncIterator
 from contextlib import AsyncExitStack
+from dataclasses import replace
 from pathlib import Path
 from types import SimpleNamespace
 
@@ -22,6 +23,7 @@ from rrdns.features.dnssec.key_directory import KeyDirectory
 from rrdns.features.dnssec.rollover import UnsafeError
 from rrdns.features.dnssec.rollover_service import Rollovers
 from rrdns.features.dnssec.store import SignedFile
+from rrdns.model.domains import DomainMap
 from rrdns.model.endpoints import Endpoint
 from rrdns.model.names import Name, from_text, to_text
 
@@ -241,3 +243,15 @@ async def test_the_hosted_zones_of_a_profile_change_their_keys_with_it(world: Si
     assert {state for state, _ in states().values()} == {"withdrawing"}
     await rolling.withdraw("profile:default", ds_gone=True)
     assert {state for state, _ in states().values()} == {"leaving"}
+
+
+async def test_a_zone_that_a_list_names_too_keeps_its_own_keys(world: SigningStage) -> None:
+    profile = "profiles: {default: {nameservers: [ns1.example.com.], mx: none, dnssec: true}}"
+    world.path.write_text(world.path.read_text() + profile)
+    rolling = Rollovers(await world.start(), world.signing)
+    own = rolling.describe_one("example.com")
+    config = world.publisher.config
+    domains = DomainMap.of(config.domains).changed({ZONE: config.profiles["default"]})
+    await world.publisher.revise(lambda active: replace(active, domains=domains))
+    found = rolling.describe_one("example.com")
+    assert (found["zone"], found["records"]) == ("example.com", own["records"])
