@@ -180,18 +180,21 @@ class AcceptedFile:
             json.loads(archive.read(_INDEX))
 
     def outline(self, configuration: str) -> Outline | None:
-        """Return the outline saved for this configuration file, or None if there is none."""
+        """Return the outline saved for this configuration file, or None if nothing was saved."""
 
         def make(document: dict[str, Any]) -> Outline | None:
             return _outline(document) if document["configuration"] == configuration else None
 
         try:
-            return read_json(self.outline_path, make)
+            if self.outline_path.exists() or not self.path.exists():
+                return read_json(self.outline_path, make)
         except OSError:
             return None
         except ValueError:
-            # The archive may still be intact. The empty digest matches no configuration.
-            return Outline("")
+            pass
+        # The summary is missing or damaged, but the archive may be intact. The empty digest matches
+        # no configuration.
+        return Outline("")
 
     def load(
         self, configuration: str, some: Collection[str] | None = None

@@ -122,3 +122,10 @@ def test_the_outline_is_there_without_the_archive(tmp_path: Path, files: list[st
     )
     (tmp_path / "accepted.json").write_text(earlier)
     assert archive.outline(HERE) == Outline("", (), 2, 1)
+
+
+def test_an_archive_without_its_outline_is_still_compared(tmp_path: Path, files: list[str]) -> None:
+    archive = AcceptedFile(tmp_path)
+    archive.save(HERE, files, lambda: True, OUTLINE)
+    archive.outline_path.unlink()
+    assert archive.outline(HERE) == Outline("")
