@@ -32,7 +32,7 @@ from rrdns.service.first_fetch import FirstLists
 from rrdns.service.list_contents import Content, find_contents
 from rrdns.service.publisher import Publisher
 from rrdns.service.saved_lists import SavedLists
-from rrdns.service.skipped_names import SkippedNames, skipped_by_api
+from rrdns.service.skipped_names import SkippedNames, changes_shared_name, skipped_by_api
 from rrdns.service.subdomains import without_subdomains
 from rrdns.store.lists import ListFiles
 from rrdns.web.feature_status import FeatureStatus
@@ -365,10 +365,16 @@ class DomainLists(Component):
             return replace(changed, unloaded=config.unloaded) if is_partial else changed
 
         await self._publisher.revise(make)
+        lists, contents = self.lists, self.contents
         self.lists = {**self.lists, source: served}
         self.contents = {**self.contents, source: _shared(content, served)}
         if self._skipped.has_any(API):
-            await self._note_api()
+            # Finding the skipped names reads whole lists, so do it only if they may have changed.
+            unusable = len(self.contents[API]) - len(self.lists[API])
+            if unusable != len(contents[API]) - len(lists[API]) or await in_background(
+                changes_shared_name, lists, source, served
+            ):
+                await self._note_api()
 
 
 def _shared(content: DomainMap, served: DomainMap) -> DomainMap:

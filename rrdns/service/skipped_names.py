@@ -80,3 +80,10 @@ def skipped_by_api(content: DomainMap, lists: Lists, config: Config) -> Rejected
     if len(config.profiles) > 1:
         note_contested(skipped, lists, API, served)
     return skipped
+
+
+def changes_shared_name(lists: Lists, source: str, domains: DomainMap) -> bool:
+    """Return whether a source's new `domains` change a name that another list has too."""
+    others = [each for name, each in lists.items() if name != source]
+    changed = (name for name, _, _ in differences(lists[source], domains))
+    return any(name in each for name in changed for each in others)

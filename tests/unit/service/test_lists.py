@@ -4,6 +4,7 @@ import sqlite3
 import time
 from collections.abc import Sequence
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 from support.stages.service import Stage
@@ -15,6 +16,7 @@ from rrdns.features.domain_sources.sql import SqlFetcher
 from rrdns.model.errors import ConflictingChangeError, NoListError, NotSavedError
 from rrdns.model.names import from_text
 from rrdns.service.service import Service
+from rrdns.service.skipped_names import skipped_by_api
 from rrdns.store.lists import ListFiles
 
 PANEL = "sqlite:///panel.db"
@@ -290,3 +292,26 @@ async def test_a_list_accepted_late_uses_the_current_configuration(
         await service.domains.accept(PANEL)
         assert _has(service, "new.test")
         assert not _has(service, "zone.test")
+
+
+async def test_skipped_api_names_are_searched_again_only_if_a_change_affects_them(
+    stage: Stage, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    _write(stage, "{api: true}")
+    more = "profiles:\n  parked: {nameservers: [ns1.example.com.], mx: none}\n"
+    text = stage.path.read_text().replace("profiles:\n", more)
+    stage.path.write_text(text)
+    async with stage.running(state_directory=str(stage.path.parent)) as service:
+        await service.domains.add(["clash.test", "one.test"], "parked")
+        zone = "  one.test: {nameservers: {ns1: [192.0.2.1]}}\nprofiles:"
+        text = text.replace("customer.test", "customer.test, clash.test")
+        stage.path.write_text(text.replace("profiles:", zone))
+        assert not (await service.reload()).refused
+        search = Mock(wraps=skipped_by_api)
+        monkeypatch.setattr("rrdns.service.lists.skipped_by_api", search)
+        await service.domains.add(["new.test"], None)
+        search.assert_not_called()
+        for left, name in ((2, "one.test"), (1, "clash.test")):
+            assert service.view().sources["api"].odd == left
+            await service.domains.remove([name])
+        assert service.view().sources["api"].odd == 0
