@@ -44,6 +44,8 @@ _RATE_LIMIT_SECONDS: Final = 90.0
 _FLAP_REASONS: Final = frozenset(
     {Reason.UNREACHABLE, Reason.TIMEOUT, Reason.BUSY, Reason.REJECTED, Reason.PROTOCOL}
 )
+# A node has this long to pass its checks after a drain, as with `undrain --wait`.
+_RETURN_SECONDS: Final = 600.0
 # A comparison that waits for other nodes is repeated at this interval.
 COMPARE_SECONDS: Final = 0.25
 
@@ -320,7 +322,9 @@ def assessed(state: TargetState, now: float, settings: ProbeSettings) -> TargetS
         kind is not CheckKind.FAST and check.failure and check.failure.reason != Reason.AGENT_DRAIN
         for kind, check in state.checks.items()
     )
+    since = state.since if assessment.verdict is state.verdict else now
     assessment = assessment._replace(
+        is_overdue=assessment.is_pending and now - max(since, state.override_at) > _RETURN_SECONDS,
         is_full=state.load.is_full(now) and not has_other_faults,
         was_busy=state.load.was_busy,
         is_damped=settings.damping and state.flaps.held_until is not None,
@@ -330,7 +334,6 @@ def assessed(state: TargetState, now: float, settings: ProbeSettings) -> TargetS
     )
     if assessment == state.assessment:
         return state
-    since = state.since if assessment.verdict is state.verdict else now
     return replace(state, assessment=assessment, since=since)
 
 

@@ -73,6 +73,7 @@ class Assessment(NamedTuple):
       every check must have passed: one that cannot tell is no pass.
     - `is_pending`: it must pass its checks before it gets mail, unless no other address is healthy.
     - `is_awaited`: it is pending, and not every check has a result yet.
+    - `is_overdue`: it has been pending for longer than a node needs to start.
     - `is_unchecked`: it has no verdict, because this machine cannot send its health checks.
     - `is_draining`: its agent asks for a drain.
     - `is_full`: it fails only with 421, and passed a check in the last minute.
@@ -87,6 +88,7 @@ class Assessment(NamedTuple):
     is_certain: bool = False
     is_pending: bool = False
     is_awaited: bool = False
+    is_overdue: bool = False
     is_unchecked: bool = False
     is_draining: bool = False
     is_full: bool = False

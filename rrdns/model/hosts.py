@@ -155,9 +155,9 @@ class Selection:
     def drained(self) -> bool:
         """Whether the host is degraded or fails open by plan, which needs no alert.
 
-        Each address that it lacks is drained, or is pending after a drain or a reload, and it
-        returns none that is down. Nothing stops agents from draining all nodes at once, so their
-        drains do not excuse failing open.
+        Each address that it lacks is drained, or is pending after a drain or a reload and not yet
+        overdue, and it returns none that is down. Nothing stops agents from draining all nodes at
+        once, so their drains do not excuse failing open.
         """
         if not (self.degraded or self.failopen):
             return False
@@ -165,7 +165,7 @@ class Selection:
             return False
         planned = [
             each.override is not None
-            or each.assessment.is_pending
+            or (each.assessment.is_pending and not each.assessment.is_overdue)
             or (each.assessment.is_draining and not self.failopen)
             for each in self.choices
             if each.is_down or each.is_held_out or each.assessment.is_pending
