@@ -1,15 +1,18 @@
 """No routine job of docs/operations.md sends a page or makes the status critical."""
 
 import asyncio
+import json
 import re
 import shlex
 import shutil
 from asyncio.subprocess import PIPE, STDOUT
+from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from pathlib import Path
 
 import pytest
 import yaml
+from support.machines.programs import require_program
 from support.servers.forking import RRDNS
 from support.servers.go_live import DOCS, Installation, block, installation
 from support.waiting import until
@@ -23,11 +26,13 @@ def _scripts(text: str) -> list[str]:
     return re.findall(r"^```sh operator\n(.*?)^```", text, re.DOTALL | re.MULTILINE)
 
 
-async def _shell(site: Installation, script: str) -> None:
-    """Run a script on the first server; its `ssh` takes a node down and brings it back."""
+async def _shell(
+    site: Installation, script: str, ssh: Callable[..., Awaitable[None]] | None = None
+) -> None:
+    """Run a script on the first server; by default, its `ssh` reboots a node."""
     server = site.servers[0]
     program = shlex.join(server.inside.command(*RRDNS, "-c", str(server.path)))
-    functions = f'rrdns() {{ {program} "$@"; }}\nssh() {{ echo "ssh $1"; read -r _; }}\n'
+    functions = f'rrdns() {{ {program} "$@"; }}\nssh() {{ echo "ssh $*"; read -r _; }}\n'
     shell = await asyncio.create_subprocess_exec(
         "bash", "-ec", functions + script, stdin=PIPE, stdout=PIPE, stderr=STDOUT
     )
@@ -36,7 +41,8 @@ async def _shell(site: Installation, script: str) -> None:
         async for line in shell.stdout:
             output.append(line.decode())
             if line.startswith(b"ssh "):
-                await _reboot(site, line.split()[1].decode())
+                _, machine, *command = line.decode().split()
+                await (ssh(*command) if ssh else _reboot(site, machine))
                 shell.stdin.write(b"\n")
         assert await shell.wait() == 0, "".join(output)
     finally:
@@ -115,13 +121,36 @@ async def back_up_and_restore(site: Installation, text: str) -> None:
         script = script.replace("/root/", f"{server.root}/")
         return re.sub(r"(cd|-C) /$", rf"\1 {server.root}", script, flags=re.MULTILINE)
 
-    back_up, restore = map(relocated, _scripts(text))
+    back_up, restore, start = map(relocated, _scripts(text))
     await _shell(site, back_up)
     await server.stop()
     for directory in ("etc", "var"):
         shutil.rmtree(server.root / directory)
-    await _shell(site, f"systemctl() {{ :; }}\n{restore}")
+    await _shell(site, f"systemctl() {{ :; }}\n{restore}{start}")
     await server.start()
+
+
+async def add_name_server(site: Installation, text: str) -> None:
+    """Replace the second server with a new machine, which has no configuration and no state."""
+    first, second = site.servers
+
+    async def ssh(_systemctl: str, verb: str, *_units: str) -> None:
+        if verb == "stop":
+            await second.stop()
+            for directory in ("etc/rrdns", "var/lib/private/rrdns"):
+                shutil.rmtree(second.root / directory)
+        else:
+            # The servers' files differ in their paths, so the copy is edited.
+            assert second.path.read_text() == first.path.read_text()
+            second.path.write_text(json.dumps(second.config))
+            await second.start()
+
+    (script,) = _scripts(text)
+    script = script.replace(" /", f" {first.root}/").replace('"$server":', str(second.root))
+    await _shell(site, f"export RSYNC_RSH=false\n{script}", ssh)
+    await site.until_returned(*ALL)
+    for server in site.servers:
+        await server.run("compare")
 
 
 async def upgrade(site: Installation, _text: str) -> None:
@@ -141,6 +170,7 @@ JOBS = {
     "Add or remove a node": add_and_remove,
     "Rotate the peers' key": rotate_key,
     "Back up and restore": back_up_and_restore,
+    "Add a name server, or bring one up to date": add_name_server,
     "Upgrade": upgrade,
 }
 
@@ -152,6 +182,7 @@ def test_each_job_of_the_manual_is_covered() -> None:
 @pytest.mark.slow
 @pytest.mark.timeout(900)
 async def test_no_routine_job_pages(tmp_path: Path) -> None:
+    require_program("rsync")
     async with installation(tmp_path) as site:
         await site.until_returned(*ALL)
         for title, job in JOBS.items():
