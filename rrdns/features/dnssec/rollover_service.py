@@ -25,15 +25,14 @@ from rrdns.features.dnssec.rollover import (
     check_gone,
     note_ds_gone,
     note_ds_seen,
-    outdated_seconds,
 )
 from rrdns.features.dnssec.rollover_steps import RolloverSteps, old_ds_text
 from rrdns.features.dnssec.service import Signing
-from rrdns.features.dnssec.shared_keys import profile_of
+from rrdns.features.dnssec.shared_keys import new_key_seconds, profile_of
 from rrdns.features.dnssec.signed_zone_list import holder_of, holder_text
 from rrdns.features.dnssec.signer import Signer
 from rrdns.features.dnssec.web import SignedView
-from rrdns.features.dnssec.zones import Holder, contents_of, owner_of
+from rrdns.features.dnssec.zones import Holder, owner_of
 from rrdns.model.names import Name
 from rrdns.service.component import Component
 from rrdns.service.publisher import Publisher
@@ -280,7 +279,7 @@ class Rollovers(Component):
                     yield from step(apex, keys, now)
 
     def _begin_roll(self, holder: Holder, keys: Sequence[Key], now: int) -> Sequence[Key]:
-        old_seconds = outdated_seconds(contents_of(self._publisher.config, holder))
+        old_seconds = new_key_seconds(self._publisher.config, holder)
         timing, changed = begin_roll(keys, old_seconds, now)
         algorithm = ALGORITHMS[self._publisher.config.dnssec.algorithm]
         tags = {key.tag for key in keys}

@@ -47,9 +47,10 @@ def test_the_others_are_in_the_configuration(
     path.write_text(TEXT.format(listen=listen, first=first))
     config = load(path).config
     servers = tuple(Endpoint(address, 53) for address in others)
-    assert peer_key_query(config, ZONE) == PeerKeyQuery(ZONE, servers, place)
-    assert peer_key_query(config, "default") == PeerKeyQuery(from_text("a.test."), servers, place)
-    assert peer_key_query(config, "empty") == PeerKeyQuery(None, servers, place)
+    expected = PeerKeyQuery(ZONE, servers, place, aliases=frozenset(servers[1:]))
+    assert peer_key_query(config, ZONE) == expected
+    assert peer_key_query(config, "default") == expected._replace(apex=from_text("a.test."))
+    assert peer_key_query(config, "empty") == expected._replace(apex=None)
     path.write_text(path.read_text() + "other_servers: ['127.0.0.7:5353']\n")
     assert peer_key_query(load(path).config, ZONE).others == (Endpoint("127.0.0.7", 5353), *servers)
 
