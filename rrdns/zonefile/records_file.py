@@ -45,6 +45,8 @@ def parse_zone_file(
 
 def _missing_final_dot(rrsets: list["FileRRset"], origin: Name) -> list[Problem]:
     """Report one name that ends in the zone's name twice; it is a warning if it misdirects mail."""
+    if origin == names.ROOT:
+        return []
     owners = {each.owner for each in rrsets}
     of_mail: list[tuple[Name, FileRRset]] = []
     for each in rrsets:
