@@ -83,6 +83,9 @@ class Server:
     async def settle(self, catalog: str) -> None:
         """Have each source read again, and wait until the result is served and saved."""
         service = self.service
+        if service.stopping.is_set():
+            # The service has taken over Ctrl-C.
+            raise KeyboardInterrupt
         primaries = service.domains.primaries
         await self._idle()
         if primaries is not None and from_text(catalog) in self._feeds():
