@@ -190,7 +190,7 @@ def _zone_text(zone: dict[str, Any]) -> str:
     return ", ".join(words)
 
 
-@domain.command("accept", short_help="Apply a domain list that was held back.")
+@domain.command("accept", short_help="Apply a domain list or zone that was held back.")
 @click.argument("source")
 @json_option
 @config_option()
@@ -200,11 +200,16 @@ def accept(path: str, source: str, as_json: bool) -> None:
 
     `rrdns status` names the sources whose list is held back.
 
+    SOURCE can also be the catalog zone, or a zone of which a secondary has another server's version
+    according to `rrdns status`. The secondaries then take this server's version. They delete all
+    zones that its catalog lacks.
+
     \b
     Example: rrdns domain accept domains.txt
+             rrdns domain accept catalog.example.com
     """
     client.change(client.find_server(path), "POST", "/api/v1/sources/accept", {"source": source})
     if as_json:
         print_json({"ok": True, "changed": True, "source": source})
     else:
-        click.echo(f"{source}: its domain list was applied")
+        click.echo(f"{source}: this version was applied")

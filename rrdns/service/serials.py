@@ -8,6 +8,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from rrdns.features.peers.model import PEERS
 from rrdns.features.secondaries.model import NO_CHANGES, Listing
 from rrdns.model.domains import DomainMap
 from rrdns.model.names import ROOT, Name, from_text
@@ -51,6 +52,10 @@ def may_miss_changes(config: Config) -> bool:
     return any(source.name == API for source in config.sources.others)
 
 
+def _has_own_history(known: Serials) -> bool:
+    return known.is_followed and not known.is_copy
+
+
 def resumed(config: Config) -> tuple[Config, Serials]:
     """Return the configuration with its serials continued from disk, and the saved serials."""
     file, now = _file(config), int(time.time())
@@ -58,7 +63,11 @@ def resumed(config: Config) -> tuple[Config, Serials]:
     served = {from_text(name): entry.serial for name, entry in known.zones.items()}
     listed = newest(entry.serial for entry in known.profiles.values())
     change = since_start(config, served, known.gone, listed if known.is_followed else None)
-    config = continued(config, known.zones, known.profiles, change, now, in_doubt=known.is_copy)
+    has_rivals = config.transfers is not None and bool(PEERS.of(config).servers)
+    defers = has_rivals and not _has_own_history(known)
+    config = continued(
+        config, known.zones, known.profiles, change, now, in_doubt=known.is_copy, defers=defers
+    )
     return config, replace(known, gone=change.gone)
 
 
@@ -78,7 +87,7 @@ class ZoneSerials(Component):
     def __init__(self, publisher: Publisher, known: Serials) -> None:
         self.left_seconds: Callable[[Name], int | None] = lambda _: None
         self.are_lists_current = not may_miss_changes(publisher.config)
-        self.has_own_history = known.is_followed and not known.is_copy
+        self.has_own_history = _has_own_history(known)
         # The journals of zone changes for IXFR; None until a configuration has `transfers`.
         self._journals: ZoneJournals | None = None
         if publisher.config.transfers is not None:

@@ -1,6 +1,8 @@
 """A new or stale rrdns server never takes zones from a real secondary, and losses are repaired."""
 
 import json
+import os
+import time
 from collections.abc import Iterator
 from contextlib import ExitStack
 from pathlib import Path
@@ -61,11 +63,23 @@ class Server:
         text = ZONE.format(version) + f"www 300 A 192.0.2.{version}\n"
         (self.directory / "shop.test.zone").write_text(text)
 
+    def set_preference(self, preference: int, age_seconds: int = 0) -> None:
+        """Change the profile's MX record, in a file that was written `age_seconds` ago."""
+        config = json.loads(self.path.read_text())
+        config["profiles"]["default"]["mx"] = [f"{preference} mx1.example.com."]
+        self.path.write_text(json.dumps(config))
+        for path in self.directory.iterdir():
+            os.utime(path, (time.time() - age_seconds,) * 2)
+
     def start(self) -> None:
         log = self.directory / "rrdns.log"
         log.unlink(missing_ok=True)
         self.process = Background([*RRDNS, "-c", str(self.path), "serve"], log)
         self.process.wait_for_output("ready listen=", 60)
+
+    def stop(self) -> None:
+        assert self.process is not None
+        self.process.stop()
 
     def kill(self) -> None:
         if self.process is not None:
@@ -166,3 +180,46 @@ def test_a_returning_server_keeps_its_old_hosted_zone_to_itself(lab) -> None:
     first.write_zone(3)
     first.run("reload")
     wait_for_version(3)
+
+
+@pytest.mark.parametrize("kind", ["bind"])
+def test_a_returning_server_with_more_domains_keeps_them_to_itself(lab) -> None:
+    first, second, place = lab
+    second.start()
+    for each in (first, second):
+        each.run("domain", "add", "left1.test", "left2.test", *DOMAINS[:-2])
+    wait_for_domains(place, len(DOMAINS) - 2)
+    second.stop()
+    first.run("domain", "remove", "left1.test", "left2.test")
+    first.run("domain", "add", DOMAINS[-2])
+    wait_for_domains(place, len(DOMAINS) - 1)
+    second.start()
+    second.wait_for_status("does not serve left")
+    for each in (first, second):
+        each.run("domain", "add", DOMAINS[-1])
+    wait_for_domains(place, len(DOMAINS))
+    assert not place.ask("left1.test", "MX")
+
+
+@pytest.mark.parametrize("kind", ["bind"])
+def test_a_new_server_keeps_its_old_profile_to_itself(lab) -> None:
+    first, second, place = lab
+
+    def wait_for_preference(preference: int) -> None:
+        wanted = {f"{preference} mx1.example.com."}
+        wait_until(lambda: place.ask(DOMAINS[0], "MX") == wanted, 120, f"MX {preference}")
+
+    first.run("domain", "add", DOMAINS[0])
+    wait_for_preference(10)
+    second.set_preference(20, age_seconds=86400)
+    second.start()
+    second.run("domain", "add", DOMAINS[0])
+    second.wait_for_status(f"rrdns domain accept {DOMAINS[0]}")
+    assert place.ask(DOMAINS[0], "MX") == {"10 mx1.example.com."}
+    second.run("domain", "accept", DOMAINS[0])
+    wait_for_preference(20)
+    # The other server notices that without the help of its peer.
+    second.kill()
+    first.wait_for_status(f"rrdns domain accept {DOMAINS[0]}")
+    first.run("domain", "accept", DOMAINS[0])
+    wait_for_preference(10)

@@ -13,7 +13,7 @@ from rrdns.cli import client
 from rrdns.cli.options import config_option, json_option, print_json
 from rrdns.config.files.loader import load
 from rrdns.features.dane.matching import fitting
-from rrdns.features.dane.members import hosts_with_tlsa
+from rrdns.features.dane.model import hosts_with_tlsa
 from rrdns.model.errors import RrdnsError
 from rrdns.model.hosts import Host, Member, tlsa_text
 from rrdns.model.names import to_text

@@ -6,7 +6,7 @@ from functools import partial
 from html import escape
 from typing import Final, NamedTuple
 
-from rrdns.features.dane.members import hosts_with_tlsa
+from rrdns.features.dane.model import hosts_with_tlsa
 from rrdns.health.state import TargetState
 from rrdns.model.hosts import Host, Member, tlsa_text
 from rrdns.model.names import Name, to_text

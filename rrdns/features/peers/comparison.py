@@ -76,7 +76,7 @@ def questions(snapshot: Snapshot, random_samples: Sequence[float]) -> Iterator[Q
         if zone.whole is None:
             yield Question(Kind.ZONE, apex, SOA)
             yield Question(Kind.KEY, apex, DNSKEY)
-            yield from _records(Kind.ZONE, apex, zone.contents, random_samples)
+            yield from static_records(Kind.ZONE, apex, zone.contents, random_samples)
     for name, rrtype in snapshot.answers:
         yield Question(Kind.HOST, name, rrtype)
     domains = dict.fromkeys(some_domains(DomainMap.of(snapshot.domains), random_samples))
@@ -86,10 +86,12 @@ def questions(snapshot: Snapshot, random_samples: Sequence[float]) -> Iterator[Q
     # Domains of a profile share their other records, so compare those for one domain each.
     there = (name for name in domains if name in snapshot.domains)
     for name in {snapshot.domains[name].name: name for name in there}.values():
-        yield from _records(Kind.DOMAIN, name, snapshot.domains[name].contents, random_samples)
+        yield from static_records(
+            Kind.DOMAIN, name, snapshot.domains[name].contents, random_samples
+        )
 
 
-def _records(
+def static_records(
     kind: Kind, apex: Name, contents: Contents, random_samples: Sequence[float]
 ) -> Iterator[Question]:
     """Yield queries for a zone's static RRsets, or for a sample if there are very many."""

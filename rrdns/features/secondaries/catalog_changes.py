@@ -71,7 +71,10 @@ def next_listing(
         tuple(row for name in change.removed for row in catalog.member(name, old.catalog.group)),
         tuple(row for name in change.added for row in catalog.member(name, old.catalog.group)),
     )
-    listing = Listing(old.catalog, serial, fingerprint, followed(old.journal, entry), members)
+    # A secondary may have another server's members under one of our serials. An incremental
+    # transfer would leave those as they are.
+    journal = followed(old.journal, entry) if held is None else NO_CHANGES
+    listing = Listing(old.catalog, serial, fingerprint, journal, members)
     return listing if replaces else replace(listing, is_partial=old.is_partial, before=old.before)
 
 

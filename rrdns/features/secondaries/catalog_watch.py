@@ -13,6 +13,7 @@ from rrdns.features.secondaries.model import Listing, Version
 from rrdns.features.secondaries.peer_queries import PeerVersions
 from rrdns.model.endpoints import Endpoint
 from rrdns.model.names import Name, to_text
+from rrdns.model.serials import is_newer
 from rrdns.model.settings import Config
 from rrdns.service.serials import may_miss_changes
 from rrdns.web.concerns import Concern, Level
@@ -34,6 +35,8 @@ class CatalogWatch:
         self._is_confirmed = False
         # Our catalog may have changes that its low serial has kept from the secondaries.
         self._has_unpublished = False
+        # Our catalog changed while a peer was silent, so that peer's higher serial proves nothing.
+        self._has_changed_alone = False
         self._peers: PeerVersions = {}
         self._ours = Version(0, 0, b"")
         self._larger_since: float | None = None
@@ -43,11 +46,12 @@ class CatalogWatch:
         self._repair_at = float("-inf")
 
     def note_peers(self, ours: Version, peers: PeerVersions, now: float) -> None:
-        """Record our catalog and the peers' ones. It is confirmed if no peer has more members."""
+        """Record our catalog and the peers' ones, and confirm ours if none of them is better."""
         if not self._ours.digest:
             self._has_unpublished = not peers and not self._has_own_history
         elif ours.digest != self._ours.digest and not self._is_confirmed:
             self._has_unpublished = True
+            self._has_changed_alone |= not all(self._peers.values())
         self._ours, self._peers = ours, peers
         if self.is_outnumbered:
             self._is_confirmed = False
@@ -55,13 +59,13 @@ class CatalogWatch:
             return
         self._larger_since = None
         if peers:
-            self._is_confirmed |= all(peers.values())
+            self._is_confirmed |= all(map(self._confirms, peers.values()))
         else:
             self._is_confirmed |= self._has_own_history and self._is_established()
 
     @property
     def is_outnumbered(self) -> bool:
-        """Whether a peer's catalog has more members than ours."""
+        """Whether a peer's catalog has more members than ours, and is not the older one."""
         return bool(self._larger())
 
     def note_complete(self) -> None:
@@ -142,11 +146,21 @@ class CatalogWatch:
                 )
                 yield Concern(Level.WARNING, text)
 
+    def _confirms(self, peer: Version | None) -> bool:
+        """Return whether a peer's catalog shows that this server has missed no change."""
+        if peer is None or peer.members > self._ours.members:
+            return False
+        # A server that was away has more members if it missed more removals than additions.
+        is_later = is_newer(peer.serial, self._ours.serial) and not self._has_changed_alone
+        return peer.digest == self._ours.digest or not is_later
+
     def _larger(self) -> dict[Endpoint, int]:
         return {
             peer: version.members
             for peer, version in self._peers.items()
-            if version is not None and version.members > self._ours.members
+            if version is not None
+            and version.members > self._ours.members
+            and not is_newer(self._ours.serial, version.serial)
         }
 
     def _is_established(self) -> bool:

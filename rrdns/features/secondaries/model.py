@@ -139,7 +139,7 @@ class SecondaryState:
     """The state of a secondary.
 
     - `behind`: the number of zones that it lacks, or of which it may have an old version.
-    - `ahead`: the number of hosted zones of which it has another version with a higher serial.
+    - `ahead`: the number of zones of which it may have another server's different version.
     - `late`: the number of zones that have been behind for more than a minute.
     - `results`: the number of NOTIFY messages, by result.
     - `refuses`: the secondary seems to serve none of our zones.

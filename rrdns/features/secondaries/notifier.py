@@ -52,6 +52,7 @@ class Notifier:
     - `results`: the number of NOTIFY messages, by result.
     - `is_open`: the secondary has reported a serial at least once. Some refuse our SOA queries.
     - `missing`: the zones that the secondary does not serve, although it uses the catalog.
+    - `gained`: how often a zone has left `missing` because the secondary got it from any primary.
     - `catalog`: the name of the catalog zone, if there is one.
     - `uses_catalog`: whether the secondary accepts NOTIFY for the catalog; None until it replies.
     - `source`: the local address to send from, or None for any.
@@ -84,6 +85,7 @@ class Notifier:
         self.catalog: Name | None = None
         self.uses_catalog: bool | None = None
         self.missing: set[Name] = set()
+        self.gained = 0
         self._is_silent = False
         self._heard_at = float("-inf")
         self._socket = socket_to(self.endpoint, source)
@@ -142,10 +144,14 @@ class Notifier:
 
     def note_transfer(self, zone: Name, serial: int) -> None:
         """Record a transfer to the secondary, and stop notifying if `serial` is current."""
-        self.missing.discard(zone)
+        self._note_served(zone)
         entry = self._open.get(zone)
         if entry is not None and not is_newer(entry.serial, serial):
             self._finish(zone)
+
+    def _note_served(self, zone: Name) -> None:
+        self.gained += zone in self.missing
+        self.missing.discard(zone)
 
     def _start_pump(self) -> None:
         if self._pump is None:
@@ -319,7 +325,7 @@ class Notifier:
             serial = entry.serial - 1
         self.is_open |= serial is not None
         if serial is not None:
-            self.missing.discard(zone)
+            self._note_served(zone)
         elif self.is_open and self.uses_catalog and zone != self.catalog:
             # Knot and PowerDNS do not answer queries for the catalog itself.
             self.missing.add(zone)

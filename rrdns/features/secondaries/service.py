@@ -213,6 +213,9 @@ class Secondaries(Component):
         if own is not None and _serial(own) == serial:
             if own.contents.hosts or has_changed or not _is_hosted(snapshot, zone):
                 self._versions.note_held(place.address, zone, serial)
+            else:
+                # All servers renew signatures under the same serial, whatever their records are.
+                tracked.evidence.higher[zone] = serial
             return
         if snapshot.listing is not None and snapshot.listing.catalog.name == zone:
             tracked.evidence.catalog_serial = serial
@@ -271,7 +274,6 @@ class Secondaries(Component):
             if len(candidates) == 1:
                 tracked.changed.discard(report.zone)
                 if tracked.notifier is not None:
-                    tracked.evidence.has_progressed |= report.zone in tracked.notifier.missing
                     tracked.notifier.note_transfer(report.zone, report.serial)
                 if report.zone not in self._publisher.table.snapshot.domains:
                     tracked.serials[report.zone] = report.serial
@@ -315,7 +317,7 @@ class Secondaries(Component):
             notifier.last,
             tracked.last,
             notifier.late,
-            ahead=len(tracked.evidence.ahead),
+            ahead=len(tracked.evidence.ahead) + len(tracked.evidence.records.differing),
             refuses=not notifier.is_open
             and tracked.last is None
             and notifier.last is not None

@@ -8,18 +8,21 @@ import asyncio
 import logging
 import random
 import time
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterator, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
-from itertools import islice
+from enum import Enum, auto
+from itertools import chain, islice
 
 from rrdns.features.peers.model import PEERS
 from rrdns.features.peers.sampling import some_domains, some_names
 from rrdns.features.secondaries.catalog_changes import is_provisional
 from rrdns.features.secondaries.catalog_watch import CatalogWatch
+from rrdns.features.secondaries.model import Version
 from rrdns.features.secondaries.notifier import Notifier
 from rrdns.features.secondaries.peer_queries import ask_peers
 from rrdns.features.secondaries.peer_versions import version_of
+from rrdns.features.secondaries.record_watch import RecordWatch
 from rrdns.model.domains import DomainMap
 from rrdns.model.endpoints import Endpoint
 from rrdns.model.names import Name, to_text
@@ -43,19 +46,21 @@ class Evidence:
     """What is known about one secondary.
 
     - `took_catalog`: it has transferred the catalog from here, so it had no later one.
-    - `has_progressed`: it has transferred a zone that it lacked since the last round.
+    - `gained`: its notifier's `gained` in the last round.
     - `is_sampled`: the check of all zones after the start is over, and sampling has begun.
     - `catalog_serial`: the last serial that it reported for the catalog.
-    - `higher`: its serials that are above ours, for hosted zones that are yet to be compared.
+    - `higher`: its serials for hosted zones that are yet to be compared; none is below ours.
     - `ahead`: the same, for those of which it may have other data.
+    - `records`: the comparison of its records, for profiles and own zones.
     """
 
     took_catalog: bool = False
-    has_progressed: bool = False
+    gained: int = 0
     is_sampled: bool = False
     catalog_serial: int | None = None
     higher: dict[Name, int] = field(default_factory=dict)
     ahead: dict[Name, int] = field(default_factory=dict)
+    records: RecordWatch = field(default_factory=RecordWatch)
 
     def forget(self, zone: Name) -> None:
         """Drop what is known about a hosted zone."""
@@ -88,6 +93,7 @@ class Watch:
                 await self._check_catalog()
                 await self._compare_hosted_zones()
                 self._query_sample()
+                await self._compare_records()
             except Exception:
                 _log.exception("event=listener_failed")
             with suppress(TimeoutError):
@@ -111,7 +117,7 @@ class Watch:
         return is_alone and not self._serials.has_own_history and not evidence.is_sampled
 
     async def accept(self, text: str) -> bool:
-        """Make the secondaries take our catalog or hosted zone; False if `text` names neither."""
+        """Make the secondaries take our catalog, or a zone that differs; False for other names."""
         wanted = f"{text.lower().removesuffix('.')}."
         listing = self._publisher.table.snapshot.listing
         if listing is not None and to_text(listing.catalog.name) == wanted:
@@ -119,7 +125,8 @@ class Watch:
             await self._republish_catalog()
             return True
         for _, evidence in self._watched().values():
-            for zone, serial in (evidence.higher | evidence.ahead).items():
+            other = evidence.higher | evidence.ahead | evidence.records.differing
+            for zone, serial in other.items():
                 if to_text(zone) == wanted:
                     self._serials.overtake(zone, serial)
                     await self._publisher.revise(replace)
@@ -137,8 +144,15 @@ class Watch:
             for zone in islice(evidence.ahead, 1):
                 name = to_text(zone).removesuffix(".")
                 text = (
-                    f"the secondary {place} has a version of {name} with a higher serial: update"
-                    f" this server's copy, or run `rrdns domain accept {name}` if it is right"
+                    f"the secondary {place} may have another server's version of {name}: update"
+                    f" the older copy, or run `rrdns domain accept {name}` if this server is right"
+                )
+                yield Concern(Level.WARNING, text)
+            for zone in islice(evidence.records.differing, 1):
+                name = to_text(zone).removesuffix(".")
+                text = (
+                    f"the secondary {place} serves other records for {name}: give all servers the"
+                    f" same configuration, or run `rrdns domain accept {name}` if this one is right"
                 )
                 yield Concern(Level.WARNING, text)
 
@@ -175,11 +189,11 @@ class Watch:
         lost = {
             place: len(self._sample & notifier.missing)
             for place, (notifier, evidence) in watched.items()
-            if notifier is not None and notifier.missing and not evidence.has_progressed
+            if notifier is not None and notifier.missing and notifier.gained == evidence.gained
         }
         self.catalog.note_lacking(lost, now)
-        for _, evidence in watched.values():
-            evidence.has_progressed = False
+        for notifier, evidence in watched.values():
+            evidence.gained = 0 if notifier is None else notifier.gained
         # Leave the provisional serials, so that no later new server can exceed ours.
         is_first = is_source and is_current and not config.unloaded and self._is_provisional()
         if is_first or self.catalog.needs_repair(config, lost, len(self._sample), now):
@@ -194,24 +208,26 @@ class Watch:
             await self._publisher.revise(replace)
 
     async def _compare_hosted_zones(self) -> None:
-        """Find out from the peers whether higher serials of hosted zones stand for other data."""
+        """Find out from the peers whether the secondaries' serials stand for other data."""
         deadline, needs_revision = time.monotonic() + ROUND_SECONDS, False
         for _, evidence in self._watched().values():
-            for zone, serial in list(islice(evidence.higher.items(), _COMPARED_PER_ROUND)):
+            # Earlier findings may be obsolete, for example because a silent peer is back.
+            again = {zone: it for zone, it in evidence.ahead.items() if zone not in evidence.higher}
+            queue = chain(evidence.higher.items(), again.items())
+            for zone, serial in list(islice(queue, _COMPARED_PER_ROUND)):
+                was_ahead = zone in evidence.ahead
                 peers = (await ask_peers(self._publisher.config, zone)).values()
                 ours = version_of(self._publisher.table.snapshot, zone)
                 evidence.forget(zone)
-                if ours is None or not is_newer(serial, ours.serial):
+                if ours is None or is_newer(ours.serial, serial):
                     continue
-                same = [each for each in peers if each is not None and each.digest == ours.digest]
-                if any(each.serial == serial for each in same):
-                    continue
-                if same and len(same) == len(peers):
+                verdict = _judged(serial, ours, peers, was_ahead=was_ahead)
+                if verdict is _Verdict.OUTDATED:
                     self._serials.overtake(zone, serial)
                     needs_revision = True
-                else:
+                elif verdict is _Verdict.DISPUTED:
                     evidence.ahead[zone] = serial
-                if time.monotonic() > deadline:
+                if time.monotonic() > deadline or (zone in again and zone in evidence.ahead):
                     break
         if needs_revision:
             await self._publisher.revise(replace)
@@ -229,7 +245,46 @@ class Watch:
                     notifier.probe(zone)
             else:
                 evidence.is_sampled = True
+                for zone in self._sample & own_zones(snapshot.zones).keys():
+                    # After a restart, only the peers can tell whose records go with our serial.
+                    if zone not in evidence.ahead and (ours := version_of(snapshot, zone)):
+                        evidence.higher.setdefault(zone, ours.serial)
                 notifier.notify_if_outdated([*self._sample, *notifier.missing - self._sample])
+
+    async def _compare_records(self) -> None:
+        """Compare the sample's records on each secondary, if a peer may have supplied them."""
+        snapshot = self._publisher.table.snapshot
+        zones = self._sample if PEERS.of(self._publisher.config).servers else set()
+        await asyncio.gather(
+            *(
+                evidence.records.compare(place, snapshot, zones)
+                for place, (_, evidence) in self._watched().items()
+                if evidence.is_sampled
+            )
+        )
+
+
+class _Verdict(Enum):
+    """What a secondary has: our records, records that no server has, or possibly later ones."""
+
+    SAME = auto()
+    OUTDATED = auto()
+    DISPUTED = auto()
+
+
+def _judged(
+    serial: int, ours: Version, peers: Collection[Version | None], *, was_ahead: bool
+) -> _Verdict:
+    """Judge a secondary's `serial` of a hosted zone, which is not below ours."""
+    answered = [each for each in peers if each is not None]
+    same = [each for each in answered if each.digest == ours.digest]
+    if serial == ours.serial:
+        has_rival = any(each.serial == serial and each.digest != ours.digest for each in answered)
+        is_unsettled = was_ahead and len(answered) < len(peers)
+        return _Verdict.DISPUTED if has_rival or is_unsettled else _Verdict.SAME
+    if any(each.serial == serial for each in same):
+        return _Verdict.SAME
+    return _Verdict.OUTDATED if same and len(same) == len(peers) else _Verdict.DISPUTED
 
 
 def _sample(snapshot: Snapshot) -> set[Name]:

@@ -29,16 +29,22 @@ def continued(
     unix_now: int,
     *,
     in_doubt: bool,
+    defers: bool = False,
 ) -> Config:
     """Return a configuration whose serials continue those from before the start.
 
     `zones` and `profiles` hold the saved serials, and `change` the names that moved between zones
     and profiles since. `in_doubt` means that newer serials may have been served after the last
-    save.
+    save. `defers` means that a peer may have given the secondaries later records. Serials are then
+    the times of the files, so that an old configuration stays below a later one.
     """
     now = None if config.transfers is None else unix_now
 
     def restored(contents: Contents, entry: SerialState | None) -> Contents:
+        if defers and _has_file_time(contents, entry):
+            if entry is None:
+                return contents
+            return serials.restored(contents, entry, None, in_doubt=False)
         if entry is None:
             return serials.fresh(contents, now)
         return serials.restored(contents, entry, now, in_doubt=in_doubt)
@@ -59,6 +65,15 @@ def continued(
         for name, profile in config.profiles.items()
     }
     return _above(replace(config, zones=zone_map, profiles=own_profiles), change, now)
+
+
+def _has_file_time(contents: Contents, entry: SerialState | None) -> bool:
+    """Return whether the time of a zone's files says how recent its records are.
+
+    It does not for the addresses of hosts, or if the serials are offset from the clock.
+    """
+    is_offset = lower_bound_of(contents) or (entry is not None and entry.lower_bound)
+    return not (contents.hosts or is_offset or isinstance(contents.rrsets, PackedSets))
 
 
 def renumbered(config: Config, served: Snapshot, change: Membership, unix_now: int) -> Config:

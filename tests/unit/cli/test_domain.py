@@ -111,5 +111,5 @@ def test_show_a_hosted_zone(rrdns: Rrdns, stub: ControlStub) -> None:
 def test_accept(rrdns: Rrdns, stub: ControlStub) -> None:
     stub.replies["POST", "/api/v1/sources/accept"] = 200, {"ok": True}
     assert rrdns("domain", "accept", "domains.txt").stdout == (
-        "domains.txt: its domain list was applied\n"
+        "domains.txt: this version was applied\n"
     )

@@ -1,5 +1,6 @@
 """Tests SOA serials across many publishes, restarts, clock changes and restored backups."""
 
+import os
 import shutil
 from collections.abc import AsyncIterator, Mapping
 from contextlib import AsyncExitStack, asynccontextmanager
@@ -240,6 +241,19 @@ async def test_a_restored_backup_serves_newer_serials(clock: Clock, path: Path) 
         assert all(is_newer(*pair) for pair in others)
         # The secondaries may have a later catalog, with domains that the backup lacks.
         assert catalog[0] == catalog[1]
+
+
+async def test_beside_a_peer_old_files_get_no_new_serials(clock: Clock, path: Path) -> None:
+    path.write_text(path.read_text() + "peers: {servers: [192.0.2.7]}\n")
+    written_at = clock.now - 86400
+    os.utime(path, (written_at, written_at))
+    for _ in ("new", "restored"):
+        clock.now += 100
+        async with running(path) as server:
+            # The first zone has MX hosts, whose addresses are never held back.
+            assert server.serials()[:3] == (clock.now, written_at, written_at)
+        saved = path.parent / "state/serials.json"
+        shutil.copy(saved.rename(path.parent / "backup.json"), saved)
 
 
 async def test_without_transfers_addresses_do_not_count(clock: Clock, path: Path) -> None:

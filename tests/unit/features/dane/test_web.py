@@ -7,7 +7,7 @@ from support.wire.metrics_page import samples
 from support.worlds.views import UNIX_NOW, host, make_view, member, state
 
 from rrdns.features.dane import web
-from rrdns.features.dane.members import hosts_with_tlsa
+from rrdns.features.dane.model import hosts_with_tlsa
 from rrdns.model.targets import Check, Dane, ProbeResult, Reason, TargetKey, TlsaRecords, Verdict
 from rrdns.web.status import status
 from rrdns.web.view import View

@@ -60,6 +60,8 @@ def test_the_catalog_records_changes() -> None:
     assert next_listing(third, NOTHING, 3000, 4000, is_current=True).serial == 4001
     assert next_listing(third, NOTHING, 3000, 2000, is_current=True).serial == 3001
     assert len(third.journal.changes) == 2
+    # A repair needs a full transfer: the secondary's members may differ under one of our serials.
+    assert not next_listing(third, NOTHING, 3000, 3000, is_current=True).journal.changes
 
 
 NOW = 1_798_000_000

@@ -19,7 +19,7 @@ UNLOADED = replace(FILES, unloaded=frozenset({"sql"}))
 PEER, SECONDARY = Endpoint("192.0.2.1", 53), Endpoint("192.0.2.2", 53)
 OURS = Version(int(time.time()), 30, b"ours")
 NEW = replace(OURS, serial=OURS.serial - 2**29)
-SMALLER, OTHER, LARGER = (Version(1, members, b"other") for members in (29, 30, 31))
+SMALLER, OTHER, LARGER = (Version(OURS.serial, members, b"other") for members in (29, 30, 31))
 
 
 def watch_of(ours: Version, *peers: Version | None, has_own_history: bool = True) -> CatalogWatch:
@@ -36,6 +36,15 @@ def watch_of(ours: Version, *peers: Version | None, has_own_history: bool = True
 def test_an_api_list_needs_the_peers_answer(peer, with_api, with_files) -> None:
     watch = watch_of(OURS, peer)
     assert (watch.is_current(API), watch.is_current(FILES)) == (with_api, with_files)
+
+
+def test_a_server_that_missed_removals_is_not_the_better_one() -> None:
+    returned = replace(LARGER, serial=OURS.serial - 86400)
+    assert not watch_of(returned, OURS).is_current(API)
+    good = watch_of(OURS, OURS)
+    good.note_peers(OURS, {PEER: returned}, 0)
+    assert good.is_current(API)
+    assert not list(good.concerns(API, listing(), {}, GRACE_SECONDS))
 
 
 def test_without_peers_an_api_list_needs_its_own_history() -> None:
@@ -88,7 +97,7 @@ def test_an_addition_made_in_doubt_is_published_once_the_peer_is_back() -> None:
     watch, grown = watch_of(replace(SMALLER, serial=OURS.serial), None), OURS
     watch.note_peers(grown, {PEER: None}, 0)
     assert not watch.needs_repair(API, {SECONDARY: 1}, 10, GRACE_SECONDS)
-    watch.note_peers(grown, {PEER: SMALLER}, 0)
+    watch.note_peers(grown, {PEER: replace(SMALLER, serial=OURS.serial + 60)}, 0)
     assert watch.needs_repair(API, {SECONDARY: 1}, 10, GRACE_SECONDS)
     # After that, a missing zone may be one that the peer has removed.
     watch.note_complete()

@@ -327,6 +327,8 @@ async def test_a_missing_zone_counts_if_the_secondary_uses_the_catalog(
         notifier.note_transfer(ZONES[2], 7)
         notifier.notify_if_outdated(ZONES[1:2])
         await until(lambda: not notifier.behind, "both zones")
+        # A zone that came from another primary is progress too.
+        assert notifier.gained == (2 if rcode == dns.rcode.NOERROR else 0)
 
 
 async def test_a_probe_finds_an_open_secondary_and_never_notifies_a_closed_one() -> None:

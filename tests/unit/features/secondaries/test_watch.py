@@ -52,3 +52,24 @@ async def test_a_higher_serial_is_overtaken_only_if_all_peers_have_our_records(
     assert any("accept shop.test" in each.text for each in watch.concerns()) is is_ahead
     assert await watch.accept("shop.test") is is_ahead
     assert is_above() is (is_raised or is_ahead)
+
+
+@pytest.mark.parametrize("serial", [7, 9])
+async def test_a_dispute_lasts_until_the_peer_has_our_records(
+    monkeypatch: pytest.MonkeyPatch, serial: int
+) -> None:
+    """Renewed signatures give different records the same serial, which is 7 here."""
+    publisher = Publisher(configure(TEXT, FILES))
+    evidence = Evidence(higher={SHOP: serial})
+    same = replace(version_of(publisher.table.snapshot, SHOP), serial=serial)
+    answers = iter([replace(same, digest=b"other"), None, same])
+
+    async def ask_peers(*_: object) -> object:
+        return {Endpoint("192.0.2.1", 53): next(answers)}
+
+    monkeypatch.setattr(module, "ask_peers", ask_peers)
+    watched = {Endpoint("192.0.2.2", 53): (None, evidence)}
+    watch = Watch(publisher, ZoneSerials(publisher, Serials()), lambda: watched)
+    for is_disputed in (True, True, False):
+        await watch._compare_hosted_zones()
+        assert bool(list(watch.concerns())) is is_disputed

@@ -129,3 +129,14 @@ def test_an_impossible_serial_counts_as_ahead(name: bytes, held: int, *, ahead: 
     snapshot = replace(make_snapshot(config, {}), listing=listing)
     assert is_ahead(snapshot, name, held, NOW + 9) is ahead
     assert not is_ahead(snapshot, OWN, NOW + 5, NOW + 60)
+
+
+def test_a_server_that_defers_keeps_the_serials_of_its_profiles() -> None:
+    config = with_hosted_zone()
+    profiles = {
+        name: SerialState(NOW - 5, digest(each.contents)) for name, each in config.profiles.items()
+    }
+    new = continued(config, {}, {}, NOTHING, NOW, in_doubt=False, defers=True)
+    assert new.profiles == config.profiles
+    copied = continued(config, {}, profiles, NOTHING, NOW, in_doubt=True, defers=True)
+    assert {each.contents.soa.serial for each in copied.profiles.values()} == {NOW - 5}

@@ -1,0 +1,96 @@
+"""Finds profiles and own zones of which a secondary serves a peer's different records.
+
+Two servers have different serials for the same records, so only the answers can tell.
+"""
+
+import asyncio
+import random
+from collections.abc import Iterable
+
+from rrdns.dns.client.direct import query_server
+from rrdns.dns.client.replies import records
+from rrdns.features.peers.comparison import Question, answer_set, local_answer, static_records
+from rrdns.features.peers.model import Kind
+from rrdns.features.secondaries.contents import soa_of, zone_at
+from rrdns.features.secondaries.differences import serial_of
+from rrdns.model.endpoints import Endpoint
+from rrdns.model.names import Name
+from rrdns.model.packed_zones import PackedSets
+from rrdns.model.rrtypes import MX, NOERROR, NXDOMAIN, SOA
+from rrdns.model.serials import is_newer
+from rrdns.model.snapshot import Snapshot
+
+_RRSETS_PER_ZONE = 3
+_MAX_SUSPECTS = 10
+
+
+class RecordWatch:
+    """Compares one secondary's answers with ours.
+
+    `differing` has its serial for each zone that differed in two successive rounds.
+    """
+
+    def __init__(self) -> None:
+        self.differing: dict[Name, int] = {}
+        self._suspects: dict[Name, list[Question]] = {}
+
+    async def compare(self, where: Endpoint, snapshot: Snapshot, zones: Iterable[Name]) -> None:
+        """Compare some RRsets of `zones`, and again those that differed in the last round."""
+        wanted = {zone: _some_rrsets(snapshot, zone) for zone in _one_per_profile(snapshot, zones)}
+        wanted |= self._suspects
+        results = await asyncio.gather(
+            *(_differences(where, snapshot, zone, asked) for zone, asked in wanted.items())
+        )
+        found = [(zone, each) for zone, each in zip(wanted, results, strict=True) if each]
+        # Keep the earlier suspects, so that the status goes on naming the same zone.
+        found.sort(key=lambda each: each[0] not in self._suspects)
+        del found[_MAX_SUSPECTS:]
+        self.differing = {zone: serial for zone, (serial, _) in found if zone in self._suspects}
+        self._suspects = {zone: questions for zone, (_, questions) in found}
+
+
+def _one_per_profile(snapshot: Snapshot, names: Iterable[Name]) -> Iterable[Name]:
+    chosen: dict[Name | str, Name] = {}
+    for name in names:
+        if name in snapshot.zones:
+            if not isinstance(snapshot.zones[name].contents.rrsets, PackedSets):
+                chosen[name] = name
+        elif name in snapshot.domains:
+            chosen[snapshot.domains[name].name] = name
+    return chosen.values()
+
+
+def _some_rrsets(snapshot: Snapshot, zone: Name) -> list[Question]:
+    owner = snapshot.zones.get(zone) or snapshot.domains[zone]
+    draws = [random.random() for _ in range(_RRSETS_PER_ZONE)]  # noqa: S311
+    others = list(static_records(Kind.DOMAIN, zone, owner.contents, draws))
+    chosen = random.sample(others, min(len(others), _RRSETS_PER_ZONE))
+    return [Question(Kind.DOMAIN, zone, MX), *chosen]
+
+
+async def _differences(
+    where: Endpoint, snapshot: Snapshot, zone: Name, questions: Iterable[Question]
+) -> tuple[int, list[Question]] | None:
+    """Return the secondary's serial and the differing RRsets; None if there are none.
+
+    A secondary with a lower serial is only behind, which the notifier handles.
+    """
+    place = zone_at(snapshot, zone)
+    reply = None if place is None else await query_server(where, zone, SOA)
+    soas = [] if reply is None else records(reply, SOA, zone)
+    if place is None or not soas:
+        return None
+    serial = serial_of(soas[0][0])
+    if is_newer(serial_of(soa_of(place).rdatas[0]), serial):
+        return None
+    differing = []
+    for question in questions:
+        reply = await query_server(where, question.name, question.rrtype)
+        if reply is None:
+            break
+        is_answer = reply.authoritative and reply.rcode in (NOERROR, NXDOMAIN)
+        unlike = answer_set(reply, question) ^ local_answer(snapshot, question)
+        # Some secondaries enforce limits on TTLs.
+        if is_answer and any(not text.startswith("TTL ") for text in unlike):
+            differing.append(question)
+    return (serial, differing) if differing else None
