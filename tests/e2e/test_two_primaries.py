@@ -2,6 +2,7 @@
 
 import json
 import os
+import shutil
 import time
 from collections.abc import Iterator
 from contextlib import ExitStack
@@ -70,6 +71,11 @@ class Server:
         self.path.write_text(json.dumps(config))
         for path in self.directory.iterdir():
             os.utime(path, (time.time() - age_seconds,) * 2)
+
+    def sign(self) -> None:
+        config = json.loads(self.path.read_text())
+        config["profiles"]["default"]["dnssec"] = True
+        self.path.write_text(json.dumps(config))
 
     def start(self) -> None:
         log = self.directory / "rrdns.log"
@@ -195,7 +201,7 @@ def test_a_returning_server_with_more_domains_keeps_them_to_itself(lab) -> None:
     wait_for_domains(place, len(DOMAINS) - 1)
     second.start()
     second.wait_for_status("does not serve left")
-    for each in (first, second):
+    for each in (second, first):
         each.run("domain", "add", DOMAINS[-1])
     wait_for_domains(place, len(DOMAINS))
     assert not place.ask("left1.test", "MX")
@@ -223,3 +229,18 @@ def test_a_new_server_keeps_its_old_profile_to_itself(lab) -> None:
     first.wait_for_status(f"rrdns domain accept {DOMAINS[0]}")
     first.run("domain", "accept", DOMAINS[0])
     wait_for_preference(10)
+
+
+@pytest.mark.parametrize("kind", ["bind"])
+def test_a_new_server_keeps_its_old_signed_zone_to_itself(lab) -> None:
+    first, second, place = lab
+    first.stop()
+    first.sign()
+    first.write_zone(2)
+    first.start()
+    wait_until(lambda: place.ask("shop.test", "DNSKEY"), 120, "the signed zone")
+    shutil.copytree(first.directory / "keys", second.directory / "keys")
+    second.sign()
+    second.start()
+    second.wait_for_status("rrdns domain accept shop.test")
+    assert place.ask("www.shop.test", "A") == {"192.0.2.2"}

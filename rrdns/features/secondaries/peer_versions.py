@@ -5,12 +5,15 @@ of a private type at the zone's apex, and signs the query with a secondary's TSI
 """
 
 import struct
+from dataclasses import dataclass, field
+from functools import lru_cache
 from typing import Final
 
 from rrdns.features.secondaries.model import Version
 from rrdns.model.names import Name
-from rrdns.model.packed_zones import PackedSets
 from rrdns.model.snapshot import Snapshot
+from rrdns.model.zone_map import own_zones
+from rrdns.model.zones import Contents
 from rrdns.table.serials.numbering import digest
 
 # From the range for private use (RFC 6895, section 3.1).
@@ -26,9 +29,24 @@ def version_of(snapshot: Snapshot, name: Name) -> Version | None:
         fingerprint = listing.fingerprint.to_bytes(_DIGEST_BYTES, "big")
         return Version(listing.serial, listing.members, fingerprint)
     zone = snapshot.zones.get(name)
-    if zone is None or zone.contents.is_partial or not isinstance(zone.contents.rrsets, PackedSets):
+    if zone is None or zone.whole is None or zone.contents.is_partial:
         return None
-    return Version(zone.contents.soa.serial, 0, bytes.fromhex(digest(zone.contents)))
+    contents = zone.contents
+    is_signed = name in own_zones(snapshot.zones)
+    text = _cached_digest(_ByIdentity(id(contents), contents)) if is_signed else digest(contents)
+    return Version(contents.soa.serial, 0, bytes.fromhex(text))
+
+
+@dataclass(frozen=True, slots=True)
+class _ByIdentity:
+    identity: int
+    contents: Contents = field(compare=False)
+
+
+@lru_cache(maxsize=64)
+def _cached_digest(key: _ByIdentity) -> str:
+    # Signed zones are not packed, so their digest is too slow to repeat every few seconds.
+    return digest(key.contents)
 
 
 def rdata_of(version: Version) -> bytes:

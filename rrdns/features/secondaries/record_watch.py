@@ -15,7 +15,6 @@ from rrdns.features.secondaries.contents import soa_of, zone_at
 from rrdns.features.secondaries.differences import serial_of
 from rrdns.model.endpoints import Endpoint
 from rrdns.model.names import Name
-from rrdns.model.packed_zones import PackedSets
 from rrdns.model.rrtypes import MX, NOERROR, NXDOMAIN, SOA
 from rrdns.model.serials import is_newer
 from rrdns.model.snapshot import Snapshot
@@ -53,7 +52,7 @@ def _one_per_profile(snapshot: Snapshot, names: Iterable[Name]) -> Iterable[Name
     chosen: dict[Name | str, Name] = {}
     for name in names:
         if name in snapshot.zones:
-            if not isinstance(snapshot.zones[name].contents.rrsets, PackedSets):
+            if snapshot.zones[name].whole is None:
                 chosen[name] = name
         elif name in snapshot.domains:
             chosen[snapshot.domains[name].name] = name

@@ -15,7 +15,6 @@ from rrdns.features.secondaries.differences import serial_of
 from rrdns.features.secondaries.model import LastTransfer, Secondary, SecondaryState
 from rrdns.features.secondaries.notifier import Notifier
 from rrdns.features.secondaries.notify_state import source_for
-from rrdns.features.secondaries.peer_versions import version_of
 from rrdns.features.secondaries.requests import Report
 from rrdns.features.secondaries.versions import SecondaryVersions
 from rrdns.features.secondaries.watch import Evidence, Watch, Watched
@@ -23,7 +22,6 @@ from rrdns.model.domain_changes import differences
 from rrdns.model.domains import DomainMap
 from rrdns.model.endpoints import Endpoint
 from rrdns.model.names import Name, to_text
-from rrdns.model.packed_zones import PackedSets
 from rrdns.model.serials import is_newer
 from rrdns.model.settings import Config
 from rrdns.model.snapshot import Snapshot
@@ -330,15 +328,18 @@ def _is_hosted(snapshot: Snapshot, name: Name) -> bool:
     if name in packed_zones(snapshot.zones):
         return True
     zone = snapshot.zones.get(name)
-    return zone is not None and isinstance(zone.contents.rrsets, PackedSets)
+    return zone is not None and zone.whole is not None
 
 
 def _has_other_records(old: Snapshot, new: Snapshot, name: Name) -> bool:
     """Return whether a hosted zone with a new serial has changed in more than its signatures."""
     if name in packed_zones(new.zones):
         return True
-    now, before = version_of(new, name), version_of(old, name)
-    return _is_hosted(new, name) and (not now or not before or now.digest != before.digest)
+    if not _is_hosted(new, name):
+        return False
+    before = old.zones.get(name)
+    # A renewal of signatures changes only the serial, and keeps the RRsets.
+    return before is None or before.contents.rrsets is not new.zones[name].contents.rrsets
 
 
 def _changed(old: Snapshot, new: Snapshot) -> Iterator[Name]:

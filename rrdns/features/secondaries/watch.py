@@ -114,6 +114,9 @@ class Watch:
             return is_current and not self._is_provisional()
         # A server without peers that has lost its state may have served that serial itself.
         is_alone = not PEERS.of(config).servers
+        if zone in own_zones(config.zones):
+            # The zone is signed, so its signatures would expire on the secondary while we wait.
+            return is_alone
         return is_alone and not self._serials.has_own_history and not evidence.is_sampled
 
     async def accept(self, text: str) -> bool:

@@ -40,22 +40,29 @@ def continued(
     """
     now = None if config.transfers is None else unix_now
 
-    def restored(contents: Contents, entry: SerialState | None) -> Contents:
-        if defers and _has_file_time(contents, entry):
+    def restored(
+        contents: Contents, entry: SerialState | None, *, is_hosted: bool = False
+    ) -> Contents:
+        if defers and (is_hosted or _has_file_time(contents, entry)):
             if entry is None:
                 return contents
-            return serials.restored(contents, entry, None, in_doubt=False)
+            return serials.restored(contents, entry, now if is_hosted else None, in_doubt=False)
         if entry is None:
             return serials.fresh(contents, now)
         return serials.restored(contents, entry, now, in_doubt=in_doubt)
 
     own = {
-        apex: replace(zone, contents=restored(zone.contents, zones.get(to_text(apex))))
+        apex: replace(
+            zone,
+            contents=restored(
+                zone.contents, zones.get(to_text(apex)), is_hosted=zone.whole is not None
+            ),
+        )
         for apex, zone in own_zones(config.zones).items()
     }
     # Without transfers, packed zones keep the serials of their files.
     packed = {
-        apex: with_serial(data, restored(contents_of(data), entry).soa.serial)
+        apex: with_serial(data, restored(contents_of(data), entry, is_hosted=True).soa.serial)
         for apex, data in (packed_zones(config.zones).items() if now is not None and zones else ())
         if (entry := zones.get(to_text(apex))) is not None
     }
@@ -73,7 +80,7 @@ def _has_file_time(contents: Contents, entry: SerialState | None) -> bool:
     It does not for the addresses of hosts, or if the serials are offset from the clock.
     """
     is_offset = lower_bound_of(contents) or (entry is not None and entry.lower_bound)
-    return not (contents.hosts or is_offset or isinstance(contents.rrsets, PackedSets))
+    return not (contents.hosts or is_offset)
 
 
 def renumbered(config: Config, served: Snapshot, change: Membership, unix_now: int) -> Config:

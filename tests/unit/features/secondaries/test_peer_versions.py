@@ -12,8 +12,11 @@ from rrdns.selection.snapshot import make_snapshot
 ZONE = "@ 60 SOA ns.panel.test. root {} 7200 900 1209600 300\n@ 60 NS ns.panel.test.\nwww 60 A {}\n"
 
 
-def hosted(serial: int, address: str) -> Version | None:
+def hosted(serial: int, address: str, *, is_signed: bool = False) -> Version | None:
     text = CONFIGURATION.replace("\ndomains:\n", "\ndomains:\n  - {zone_files: '*.zone'}\n")
+    if is_signed:
+        text = text.replace("\n  default:\n", "\n  default:\n    dnssec: true\n")
+        text += "dnssec: {keys: keys}\n"
     config = configure(text, {"shop.test.zone": ZONE.format(serial, address)})
     return version_of(make_snapshot(config, {}), from_text("shop.test"))
 
@@ -23,6 +26,14 @@ def test_the_digest_of_a_hosted_zone_ignores_its_serial() -> None:
     assert hosted(7, "192.0.2.1").digest == hosted(8, "192.0.2.1").digest
     assert hosted(7, "192.0.2.1").digest != hosted(7, "192.0.2.2").digest
     assert version_of(world(), APEX) is None
+
+
+def test_a_signed_hosted_zone_has_a_version_too() -> None:
+    one, same, other = (
+        hosted(*each, is_signed=True).digest
+        for each in ((7, "192.0.2.1"), (8, "192.0.2.1"), (7, "192.0.2.2"))
+    )
+    assert one == same != other
 
 
 def test_only_a_secondarys_key_gets_the_version() -> None:
