@@ -8,7 +8,6 @@ from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from rrdns.features.peers.model import PEERS
 from rrdns.features.secondaries.model import NO_CHANGES, Listing
 from rrdns.model.domains import DomainMap
 from rrdns.model.names import ROOT, Name, from_text
@@ -63,8 +62,11 @@ def resumed(config: Config) -> tuple[Config, Serials]:
     served = {from_text(name): entry.serial for name, entry in known.zones.items()}
     listed = newest(entry.serial for entry in known.profiles.values())
     change = since_start(config, served, known.gone, listed if known.is_followed else None)
-    has_rivals = config.transfers is not None and bool(PEERS.of(config).servers)
-    defers = has_rivals and not _has_own_history(known)
+    defers = False
+    if config.transfers is not None and not _has_own_history(known):
+        from rrdns.features.secondaries.peer_queries import has_peers
+
+        defers = has_peers(config)
     config = continued(
         config, known.zones, known.profiles, change, now, in_doubt=known.is_copy, defers=defers
     )

@@ -21,6 +21,11 @@ _TIMEOUT_SECONDS = 2.0
 PeerVersions = Mapping[Endpoint, Version | None]
 
 
+def has_peers(config: Config) -> bool:
+    """Return whether the secondaries may also get their zones from another rrdns server."""
+    return bool(PEERS.of(config).servers)
+
+
 async def ask_peers(config: Config, name: Name) -> PeerVersions:
     """Return each peer's version of a zone; the peers may include this server."""
     peers = PEERS.of(config).servers

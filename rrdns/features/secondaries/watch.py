@@ -14,13 +14,12 @@ from dataclasses import dataclass, field, replace
 from enum import Enum, auto
 from itertools import chain, islice
 
-from rrdns.features.peers.model import PEERS
 from rrdns.features.peers.sampling import some_domains, some_names
 from rrdns.features.secondaries.catalog_changes import is_provisional
 from rrdns.features.secondaries.catalog_watch import CatalogWatch
 from rrdns.features.secondaries.model import Version
 from rrdns.features.secondaries.notifier import Notifier
-from rrdns.features.secondaries.peer_queries import ask_peers
+from rrdns.features.secondaries.peer_queries import ask_peers, has_peers
 from rrdns.features.secondaries.peer_versions import version_of
 from rrdns.features.secondaries.record_watch import RecordWatch
 from rrdns.model.domains import DomainMap
@@ -113,7 +112,7 @@ class Watch:
             is_current = self._serials.are_lists_current and not config.unloaded
             return is_current and not self._is_provisional()
         # A server without peers that has lost its state may have served that serial itself.
-        is_alone = not PEERS.of(config).servers
+        is_alone = not has_peers(config)
         if zone in own_zones(config.zones):
             # The zone is signed, so its signatures would expire on the secondary while we wait.
             return is_alone
@@ -257,7 +256,7 @@ class Watch:
     async def _compare_records(self) -> None:
         """Compare the sample's records on each secondary, if a peer may have supplied them."""
         snapshot = self._publisher.table.snapshot
-        zones = self._sample if PEERS.of(self._publisher.config).servers else set()
+        zones = self._sample if has_peers(self._publisher.config) else set()
         await asyncio.gather(
             *(
                 evidence.records.compare(place, snapshot, zones)
