@@ -230,12 +230,14 @@ def test_the_key_for_certificates_may_update_and_gets_a_signed_answer() -> None:
     assert (found.update is not None, messages) == (True, [])
     assert found.update is not None
     assert [change.rdata for change in found.update.changes] == [b"\x03one"]
+    # Encoding the update again signs it again, possibly in a later second.
+    mac = update.mac
     query = scan(update.to_wire())
     assert query is not None
     assert found.chain is not None
     asker = Asker(Transport.UDP, ipaddress.ip_address(ADDRESS).packed)
     said = updated(query, snapshot, asker, found.chain, 0, int(time.time()))
-    reply = dns.message.from_wire(said, keyring=update.keyring, request_mac=update.mac)
+    reply = dns.message.from_wire(said, keyring=update.keyring, request_mac=mac)
     assert (reply.rcode(), reply.had_tsig) == (dns.rcode.NOERROR, True)
     found, messages = ask(snapshot, dns.update.UpdateMessage("example.com"), FLEET)
     assert (found.update, rcode(messages)) == (None, "REFUSED")
