@@ -1,5 +1,6 @@
 """Tests finding a zone's other name servers and querying their DNSKEY records."""
 
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -46,9 +47,10 @@ def test_the_others_are_in_the_configuration(
     path.write_text(TEXT.format(listen=listen, first=first))
     config = load(path).config
     servers = tuple(Endpoint(address, 53) for address in others)
-    assert peer_key_query(config, ZONE) == PeerKeyQuery(ZONE, servers, place)
-    assert peer_key_query(config, "default") == PeerKeyQuery(from_text("a.test."), servers, place)
-    assert peer_key_query(config, "empty") == PeerKeyQuery(None, servers, place)
+    expected = PeerKeyQuery(ZONE, servers, place, aliases=frozenset(servers[1:]))
+    assert peer_key_query(config, ZONE) == expected
+    assert peer_key_query(config, "default") == expected._replace(apex=from_text("a.test."))
+    assert peer_key_query(config, "empty") == expected._replace(apex=None)
     path.write_text(path.read_text() + "other_servers: ['127.0.0.7:5353']\n")
     assert peer_key_query(load(path).config, ZONE).others == (Endpoint("127.0.0.7", 5353), *servers)
 
@@ -138,3 +140,12 @@ async def test_a_server_shows_its_keys_or_none_or_says_nothing() -> None:
         None,
         None,
     ]
+
+
+def test_a_listed_domain_with_a_zone_does_not_stand_for_its_profile(tmp_path: Path) -> None:
+    path = tmp_path / "rrdns.yaml"
+    path.write_text(TEXT.format(listen="127.0.0.9:5399", first="127.0.0.9"))
+    config = load(path).config
+    names = ZONE, from_text("a.test")
+    config = replace(config, domains=dict.fromkeys(names, config.profiles["default"]))
+    assert peer_key_query(config, "default").apex == from_text("a.test")
