@@ -288,6 +288,11 @@ def _peers(document: Status) -> Iterable[RenderableType]:
     if servers := document["other_servers"]:
         yield Text()
         yield others_table(servers)
+        if any(server["differences"] for server in servers):
+            yield Text(
+                "If a server has missed a change, bring it up to date: copy the configuration, keys"
+                " and domains to it."
+            )
 
 
 def _host_state(host: HostEntry) -> Text:
