@@ -52,6 +52,7 @@ os.environ["PATH"] = f"/opt/caddy/bin:{os.environ.get('PATH', os.defpath)}:/usr/
 
 # The longest test files start first, so that a parallel run does not wait for them at the end.
 LONGEST = (
+    "test_a_year.py",
     "test_simulation.py",
     "test_image.py",
     "test_judge.py",
