@@ -55,10 +55,8 @@ _WORKER = "rrdns.process.worker_process._COMMAND"
 # These intervals are on the monotonic clock, which is not shifted.
 _CONSTANTS = {
     "rrdns.features.dnssec.service._CLOCK_SECONDS": 0.2,
-    "rrdns.features.dnssec.peer_keys._POLL_SECONDS": 1.0,
+    "rrdns.features.dnssec.peer_keys._POLL_SECONDS": 3.0,
     "rrdns.features.dnssec.rollover_peers._POLL_SECONDS": 1.0,
-    "rrdns.features.peers.service._ROUND_SECONDS": 3.0,
-    "rrdns.features.peers.service._AGAIN_SECONDS": 1.0,
     "rrdns.features.peers.service._TRANSFER_SECONDS": 3.0,
     "rrdns.features.secondaries.service._STEP_SECONDS": 3.0,
     _WORKER: REPLACEMENTS[_WORKER],
@@ -139,7 +137,7 @@ class NameServers:
             "profiles": {"default": {"nameservers": names, "mx": self._mx(), "dnssec": True}},
             "domains": [
                 {"api": True},
-                {"url": {"url": f"http://{ADDRESSES['panel']}/domains", "refresh": "1s"}},
+                {"url": {"url": f"http://{ADDRESSES['panel']}/domains", "refresh": "3s"}},
                 {"zone_files": "*.zone"},
             ],
             "peers": {
