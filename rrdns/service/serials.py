@@ -51,6 +51,10 @@ def may_miss_changes(config: Config) -> bool:
     return any(source.name == API for source in config.sources.others)
 
 
+def _has_own_history(known: Serials) -> bool:
+    return known.is_followed and not known.is_copy
+
+
 def resumed(config: Config) -> tuple[Config, Serials]:
     """Return the configuration with its serials continued from disk, and the saved serials."""
     file, now = _file(config), int(time.time())
@@ -58,7 +62,14 @@ def resumed(config: Config) -> tuple[Config, Serials]:
     served = {from_text(name): entry.serial for name, entry in known.zones.items()}
     listed = newest(entry.serial for entry in known.profiles.values())
     change = since_start(config, served, known.gone, listed if known.is_followed else None)
-    config = continued(config, known.zones, known.profiles, change, now, in_doubt=known.is_copy)
+    defers = False
+    if config.transfers is not None and not _has_own_history(known):
+        from rrdns.features.secondaries.peer_queries import has_peers
+
+        defers = has_peers(config)
+    config = continued(
+        config, known.zones, known.profiles, change, now, in_doubt=known.is_copy, defers=defers
+    )
     return config, replace(known, gone=change.gone)
 
 
@@ -78,7 +89,7 @@ class ZoneSerials(Component):
     def __init__(self, publisher: Publisher, known: Serials) -> None:
         self.left_seconds: Callable[[Name], int | None] = lambda _: None
         self.are_lists_current = not may_miss_changes(publisher.config)
-        self.has_own_history = known.is_followed and not known.is_copy
+        self.has_own_history = _has_own_history(known)
         # The journals of zone changes for IXFR; None until a configuration has `transfers`.
         self._journals: ZoneJournals | None = None
         if publisher.config.transfers is not None:
