@@ -73,6 +73,8 @@ class Snapshot:
     - `journals` holds the last changes of hosted zones.
     - `feeds` names the primaries that may send NOTIFY.
     - `left_seconds` returns the time until a zone from a primary expires; None for other zones.
+    - `outdated` has the hosted zones and profiles of which a peer has later records, each with the
+      Unix time at which this server found out.
     """
 
     zones: Mapping[Name, Zone]
@@ -93,6 +95,7 @@ class Snapshot:
     journals: Mapping[Name, Journal] = field(default_factory=dict)
     feeds: tuple[PrimarySource, ...] = ()
     left_seconds: Callable[[Name], int | None] = field(default=_no_end, compare=False)
+    outdated: Mapping[Name | str, int] = field(default_factory=dict, compare=False)
     exposes_states: bool = True
     assessments: Assessments = field(default_factory=dict, compare=False)
     overrides: Mapping[tuple[str, str | None], Override] = field(

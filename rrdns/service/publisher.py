@@ -77,6 +77,7 @@ class Publisher:
 
     - `config`, `index` and `table` are the active configuration, its index and its table.
     - `seconds` is how long the last publish took.
+    - `has_begun` is false until the first table is served.
     - `inputs` are the callbacks of the components that affect answers. Such a component calls
       `note_change` when its state changes.
     - `adopt` passes a new configuration to all components.
@@ -103,7 +104,7 @@ class Publisher:
         self._listeners: list[Listener] = []
         self._revising = asyncio.Lock()
         self._swapping = threading.RLock()
-        self._begun = False
+        self.has_begun = False
         self._changed = False
         self._pause: asyncio.TimerHandle | None = None
         self._all_published = asyncio.Event()
@@ -144,7 +145,7 @@ class Publisher:
     def begin(self, outlet: Outlet | None = None) -> None:
         """Publish the first table to `outlet`; until then, changes are only recorded."""
         self._outlet = outlet
-        self._begun = True
+        self.has_begun = True
         self._publish(self.table)
         # Later collections skip what startup has created, and so take little time.
         gc.collect()
@@ -152,7 +153,7 @@ class Publisher:
 
     def note_change(self) -> None:
         """Publish a change at once, and batch further changes in the next 100 ms into one."""
-        if self._begun and self._pause is None:
+        if self.has_begun and self._pause is None:
             self._publish(self.table)
             if self._pause is None:
                 self._pause_for(_COALESCE_SECONDS)
@@ -165,7 +166,7 @@ class Publisher:
 
         Only the outlet gets the new table. The event loop publishes normally once it runs again.
         """
-        if not self._begun or not self._swapping.acquire(timeout=_STAND_IN_SECONDS):
+        if not self.has_begun or not self._swapping.acquire(timeout=_STAND_IN_SECONDS):
             return
         try:
             before = self.table
@@ -320,6 +321,9 @@ class Publisher:
 
     def _make(self, like: Table | None) -> Table:
         snapshot = self._present(None if like is None else like.snapshot)
+        if not self.has_begun:
+            # The keys and the verdicts may not be loaded yet, and their absence is no change.
+            return compile_table(snapshot, self.table.generation + 1, like)
         last = self._numbered
         numbered = self._read_input(
             _SERIALS,

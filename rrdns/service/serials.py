@@ -84,12 +84,14 @@ class ZoneSerials(Component):
     - `are_lists_current`: this server's catalog may replace those of other servers. The feature
       `secondaries` keeps it up to date.
     - `has_own_history`: the saved serials are the last ones that this server has served.
+    - `outdated`: see `Snapshot.outdated`. The feature `secondaries` keeps it up to date.
     """
 
     def __init__(self, publisher: Publisher, known: Serials) -> None:
         self.left_seconds: Callable[[Name], int | None] = lambda _: None
         self.are_lists_current = not may_miss_changes(publisher.config)
         self.has_own_history = _has_own_history(known)
+        self.outdated: dict[Name | str, int] = {}
         # The journals of zone changes for IXFR; None until a configuration has `transfers`.
         self._journals: ZoneJournals | None = None
         if publisher.config.transfers is not None:
@@ -121,6 +123,8 @@ class ZoneSerials(Component):
         self._renumbering: asyncio.Task[None] | None = None
         self._saver: Saver[Served] | None = None
         self._saves = None if self._file is None else SerialSaves(self._file, known.members)
+        # Whether a change arrived during the start, before the snapshots got their serials.
+        self._is_unsaved = False
         self._is_ending = False
         publisher.listen(self._on_publish)
 
@@ -251,7 +255,7 @@ class ZoneSerials(Component):
             # clock. So skip ahead after an unclean shutdown.
             skip = 0 if known.is_complete else _QUICK_CHANGES
             zones = serials.resumed(snapshot, known.zones, now, in_doubt=in_doubt, skip=skip)
-            self._stale = _with_other_keys(snapshot, known.profiles)
+            self._stale |= _with_other_keys(snapshot, known.profiles)
         journals = {} if self._journals is None else self._journals.current
         snapshot = replace(
             snapshot,
@@ -259,6 +263,7 @@ class ZoneSerials(Component):
             listing=self._listing,
             journals=journals,
             left_seconds=self.left_seconds,
+            outdated=self.outdated.copy(),
         )
         if snapshot.signed or served.signed:
             zones = serials.resigned(snapshot, served if self._has_begun else None, now)
@@ -298,8 +303,13 @@ class ZoneSerials(Component):
 
     def _on_publish(self, before: Table, now: Table) -> None:
         old, new = before.snapshot, now.snapshot
+        if not self._publisher.has_begun:
+            self._is_unsaved = True
+            return
+        is_unsaved, self._is_unsaved = self._is_unsaved, False
         if (
-            old.zones is not new.zones
+            is_unsaved
+            or old.zones is not new.zones
             or old.profiles is not new.profiles
             or old.domains is not new.domains
             or old.listing is not new.listing

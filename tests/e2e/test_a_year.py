@@ -1,14 +1,22 @@
 """A year of operation by the manual's commands, in which every customer's MX answer validates.
 
 `lab.check()` follows every step and every jump of the clock. Only a server that returns with old
-data may give other answers, and its status must then name the remedy.
+data may give other answers, and its status must then name the remedy. The secondaries may take the
+MX hosts' addresses from it, but no customer's records.
 """
 
 from pathlib import Path
 
 import pytest
 from support.machines.hosts import Host
-from support.servers.name_servers import ADDRESSES, MX_NAMES, NameServers, name_servers
+from support.servers.name_servers import (
+    ADDRESSES,
+    LONGEST_JUMP_SECONDS,
+    MX_NAMES,
+    SECONDARIES,
+    NameServers,
+    name_servers,
+)
 
 from tools.fences import ROOT, fences
 
@@ -40,7 +48,7 @@ def test_every_customer_has_a_current_and_valid_mx_answer_all_year(tmp_path: Pat
         assert_rollover_waits(lab, ns2, ns1)
         return_with_old_data(lab, ns1, ns2)
 
-        lab.live_until(day=273)
+        lab.live_until(day=280)
         finish_rollover(lab, ns2)
 
         lab.live_until(day=325)
@@ -111,8 +119,17 @@ def return_with_old_data(lab: NameServers, stale: Host, source: Host) -> None:
         stale,
         "bring it up to date",
         "give both servers the same domains",
+        "serves other records for",
         *(f"of {name}, which is not here: copy" for name in ROLLED),
     )
+
+    def rolled_back() -> list[str]:
+        return [fault for one in SECONDARIES for fault in lab.faults(one, mx_names=())]
+
+    assert not rolled_back()
+    # Both servers renew the signatures.
+    lab.clock.put_forward(LONGEST_JUMP_SECONDS)
+    lab.wait_for(rolled_back, "the later records with new signatures")
     bring_up_to_date(source, stale)
     lab.check()
 

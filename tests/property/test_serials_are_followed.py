@@ -169,7 +169,7 @@ class Server:
             # Leave out the SOA's RRSIG, which changes with the serial.
             if (rrset.rrtype, rrset.rdatas[0][:2]) != (RRSIG, SOA.to_bytes(2, "big"))
         )
-        return serial_of(soa_of(place).rdatas[0]), rrsets
+        return serial_of(soa_of(self.snapshot, place).rdatas[0]), rrsets
 
 
 @cache

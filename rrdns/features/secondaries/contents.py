@@ -12,10 +12,10 @@ from rrdns.features.dnssec.model import Signed
 from rrdns.features.dnssec.rrsets import nsec_of, signature_of
 from rrdns.model.names import ROOT, Name, Prefix, suffix_offsets
 from rrdns.model.rrtypes import AAAA, NS, SOA, A
-from rrdns.model.serials import at_time, is_newer
+from rrdns.model.serials import is_newer
 from rrdns.model.snapshot import Snapshot
 from rrdns.model.zones import RRset
-from rrdns.table.serials.numbering import lower_bound_of
+from rrdns.table.serials.numbering import signing_serial
 
 Owned = tuple[Prefix, RRset]
 
@@ -26,7 +26,7 @@ def zone_at(snapshot: Snapshot, apex: Name) -> Place | None:
     return place if place is not None and place.apex == apex else None
 
 
-def soa_of(place: Place) -> RRset:
+def soa_of(snapshot: Snapshot, place: Place) -> RRset:
     """Return the SOA of a zone as sent to secondaries.
 
     In a signed zone the serial also rises when signatures are renewed, so the domains of one
@@ -34,7 +34,7 @@ def soa_of(place: Place) -> RRset:
     """
     soa = place.contents.soa
     if place.signed is not None:
-        since = at_time(place.signed.signer.since(place.apex), lower_bound_of(place.contents))
+        since = signing_serial(snapshot, place.apex, place.signed, place.contents)
         soa = replace(soa, serial=since) if is_newer(since, soa.serial) else soa
     return RRset(SOA, soa.ttl_seconds, (soa.rdata(place.apex),))
 
@@ -63,7 +63,7 @@ def _addresses(snapshot: Snapshot, place: Place) -> Iterator[Owned]:
 
 
 def _signed(snapshot: Snapshot, place: Place, signed: Signed) -> Iterator[Owned]:
-    yield b"", signature_of(place, signed, b"", soa_of(place))
+    yield b"", signature_of(place, signed, b"", soa_of(snapshot, place))
     for owner, rrset in (*_static(snapshot, place, signed), *_addresses(snapshot, place)):
         yield owner, rrset
         # Delegation NS records and glue belong to the child zone and are not signed (RFC 4035,

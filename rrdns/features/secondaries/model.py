@@ -110,11 +110,17 @@ class Listing:
 
 @dataclass(frozen=True, slots=True)
 class Version:
-    """A server's version of its catalog or of a hosted zone; `members` is 0 for the latter."""
+    """A server's version of its catalog, of a hosted zone or of a signed profile.
+
+    - `members`: the number of zones in a catalog; otherwise 0.
+    - `edition`: a serial that renewed signatures do not raise. It is a profile's serial, or the one
+      that a hosted zone's owner has set.
+    """
 
     serial: int
     members: int
     digest: bytes
+    edition: int = 0
 
 
 @dataclass(frozen=True, slots=True)

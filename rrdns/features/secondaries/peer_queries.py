@@ -1,4 +1,4 @@
-"""Asks the peers for their versions of the catalog or of a hosted zone (see `peer_versions.py`)."""
+"""Asks the peers for their versions of a zone or profile (see `peer_versions.py`)."""
 
 import asyncio
 import time

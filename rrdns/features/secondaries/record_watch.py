@@ -80,7 +80,7 @@ async def _differences(
     if place is None or not soas:
         return None
     serial = serial_of(soas[0][0])
-    if is_newer(serial_of(soa_of(place).rdatas[0]), serial):
+    if is_newer(serial_of(soa_of(snapshot, place).rdatas[0]), serial):
         return None
     differing = []
     for question in questions:

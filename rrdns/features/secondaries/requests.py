@@ -339,7 +339,7 @@ def _source(query: Query, snapshot: Snapshot) -> _Source | None:
         for row in streams.encode(owner, rrset, reference)
     )
     withheld = "withheld" if place.withheld else "expired" if place.contents.is_partial else None
-    return _Source(soa_of(place), rows, snapshot.journals.get(apex, NO_CHANGES), withheld)
+    return _Source(soa_of(snapshot, place), rows, snapshot.journals.get(apex, NO_CHANGES), withheld)
 
 
 def _known_serial(packet: bytes, query: Query) -> int | None:

@@ -146,7 +146,7 @@ class Secondaries(Component):
         if listing is not None and listing.catalog.name == zone:
             return catalog.soa(listing.serial)
         place = zone_at(snapshot, zone)
-        return None if place is None or place.contents.is_partial else soa_of(place)
+        return None if place is None or place.contents.is_partial else soa_of(snapshot, place)
 
     async def _notify_all(self, notifiers: list[Notifier]) -> None:
         snapshot = self._publisher.table.snapshot
@@ -212,7 +212,7 @@ class Secondaries(Component):
             if own.contents.hosts or has_changed or not _is_hosted(snapshot, zone):
                 self._versions.note_held(place.address, zone, serial)
             else:
-                # All servers renew signatures under the same serial, whatever their records are.
+                # Servers may renew signatures under the same serial although their records differ.
                 tracked.evidence.higher[zone] = serial
             return
         if snapshot.listing is not None and snapshot.listing.catalog.name == zone:

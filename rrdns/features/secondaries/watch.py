@@ -20,7 +20,7 @@ from rrdns.features.secondaries.catalog_watch import CatalogWatch
 from rrdns.features.secondaries.model import Version
 from rrdns.features.secondaries.notifier import Notifier
 from rrdns.features.secondaries.peer_queries import ask_peers, has_peers
-from rrdns.features.secondaries.peer_versions import version_of
+from rrdns.features.secondaries.peer_versions import signed_profiles, version_of
 from rrdns.features.secondaries.record_watch import RecordWatch
 from rrdns.model.domains import DomainMap
 from rrdns.model.endpoints import Endpoint
@@ -90,6 +90,7 @@ class Watch:
             self._wakeup.clear()
             try:
                 await self._check_catalog()
+                await self._compare_profiles()
                 await self._compare_hosted_zones()
                 self._query_sample()
                 await self._compare_records()
@@ -209,6 +210,29 @@ class Watch:
             self._serials.overtake(listing.catalog.name, held or listing.serial)
             await self._publisher.revise(replace)
 
+    async def _compare_profiles(self) -> None:
+        """Find out from the peers whether they have later records in a signed profile."""
+        config = self._publisher.config
+        if config.transfers is None or not has_peers(config):
+            return
+        profiles = signed_profiles(self._publisher.table.snapshot)
+        answers = await asyncio.gather(*(ask_peers(config, name) for name in profiles))
+        for (name, profile), peers in zip(profiles.items(), answers, strict=True):
+            ours = version_of(self._publisher.table.snapshot, name)
+            self._note_editions(profile, ours, peers.values())
+
+    def _note_editions(
+        self, holder: Name | str, ours: Version | None, peers: Collection[Version | None]
+    ) -> None:
+        """Record whether a peer has later records; a silent peer leaves the last finding."""
+        if ours is not None and any(
+            each is not None and each.digest != ours.digest and is_newer(each.edition, ours.edition)
+            for each in peers
+        ):
+            self._serials.outdated.setdefault(holder, int(time.time()))
+        elif None not in peers:
+            self._serials.outdated.pop(holder, None)
+
     async def _compare_hosted_zones(self) -> None:
         """Find out from the peers whether the secondaries' serials stand for other data."""
         deadline, needs_revision = time.monotonic() + ROUND_SECONDS, False
@@ -221,6 +245,8 @@ class Watch:
                 peers = (await ask_peers(self._publisher.config, zone)).values()
                 ours = version_of(self._publisher.table.snapshot, zone)
                 evidence.forget(zone)
+                if zone in self._publisher.table.snapshot.signed:
+                    self._note_editions(zone, ours, peers)
                 if ours is None or is_newer(ours.serial, serial):
                     continue
                 verdict = _judged(serial, ours, peers, was_ahead=was_ahead)

@@ -122,7 +122,7 @@ def is_ahead(snapshot: Snapshot, name: Name, held: int, unix_now: int) -> bool:
         if place is None or place.contents.is_partial:
             return False
         contents = place.contents
-        serial = serial_of(soa_of(place).rdatas[0])
+        serial = serial_of(soa_of(snapshot, place).rdatas[0])
         is_whole = isinstance(contents.rrsets, PackedSets)
         lower_bound = lower_bound_of(contents)
         is_news = contents.hosts and is_newer(

@@ -239,6 +239,23 @@ def signing(signed: Signed | None, apex: Name) -> str:
     return _digest(keys, below)
 
 
+def signing_serial(snapshot: Snapshot, apex: Name, signed: Signed, contents: Contents) -> int:
+    """Return the lowest serial that a zone or domain may have with its current signatures.
+
+    All servers renew at the same time, so a server with outdated records stays one below the
+    others. That is still above all earlier renewals, in case the others are gone. It applies only
+    to renewals after the server found out, because a serial must not decrease.
+    """
+    since, zone = signed.signer.since(apex), snapshot.zones.get(apex)
+    holders: tuple[Name | str, ...]
+    if zone is None:
+        holders = (snapshot.domains[apex].name,)
+    else:
+        holders = () if zone.whole is None else (apex, zone.whole.profile)
+    defers = any(snapshot.outdated.get(holder, since) < since for holder in holders)
+    return at_time(since - 1 if defers else since, lower_bound_of(contents))
+
+
 def resigned(snapshot: Snapshot, served: Snapshot | None, unix_now: int) -> Mapping[Name, Zone]:
     """Return a snapshot's zones, with serials raised for new signatures or keys.
 
@@ -247,9 +264,7 @@ def resigned(snapshot: Snapshot, served: Snapshot | None, unix_now: int) -> Mapp
     updated = {}
     for apex, zone in own_zones(snapshot.zones).items():
         signed, contents = snapshot.signed.get(apex), zone.contents
-        since = (
-            0 if signed is None else at_time(signed.signer.since(apex), lower_bound_of(contents))
-        )
+        since = 0 if signed is None else signing_serial(snapshot, apex, signed, contents)
         if signed is not None and is_newer(since, contents.soa.serial):
             updated[apex] = replace(zone, contents=with_serial(contents, since))
         elif served is not None and served.signed.get(apex) is not signed and apex in served.zones:

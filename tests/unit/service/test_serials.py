@@ -11,6 +11,7 @@ from pathlib import Path
 import pytest
 from support.waiting import until
 from support.worlds.assessments import Assessed
+from support.worlds.signing import signed
 from support.worlds.tables import CONFIGURATION
 
 from rrdns.config.files.loader import load
@@ -298,3 +299,25 @@ async def test_a_refused_reload_forgets_no_secondary_that_is_ahead(
         assert is_newer(serial, ahead)
         await server.reload()
         assert server.serials()[0] == serial
+
+
+async def test_a_list_that_arrives_before_the_keys_raises_no_serial(
+    clock: Clock, path: Path
+) -> None:
+    """Otherwise a returning server would put its old signed records above the later ones."""
+
+    async def serials_after_start(*, is_early: bool) -> tuple[int, int, int, int]:
+        async with AsyncExitStack() as stack:
+            server = Running(path)
+            await server.zone_serials.start(stack)
+            if is_early:
+                await server.publisher.revise(replace)
+            keys = signed(server.publisher.table.snapshot).signed
+            server.publisher.set_inputs(signed=lambda snapshot: replace(snapshot, signed=keys))
+            server.publisher.begin()
+            await server.publisher.revise(replace)
+            return server.serials()
+
+    before = await serials_after_start(is_early=False)
+    clock.now += 1000
+    assert await serials_after_start(is_early=True) == before

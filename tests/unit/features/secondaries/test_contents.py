@@ -46,7 +46,7 @@ def test_zones_and_domains_are_transferred_and_other_names_are_not() -> None:
 
 def test_the_soa_of_a_domain_is_its_own() -> None:
     found = snapshot_of(CONFIGURATION)
-    (rdata,) = soa_of(place(found, CUSTOMER)).rdatas
+    (rdata,) = soa_of(found, place(found, CUSTOMER)).rdatas
     assert b"\x0ahostmaster" + CUSTOMER in rdata
 
 
@@ -66,7 +66,7 @@ def transferred(found: Snapshot, apex: bytes) -> tuple[Sets, Sets]:
     """Return the RRsets of a transfer, and its RRSIGs keyed by owner and covered type."""
     zone = place(found, apex)
     rows: dict[tuple[dns.name.Name, int, bool], tuple[int, list[dns.rdata.Rdata]]] = {}
-    for owner, rrset in ((b"", soa_of(zone)), *records(found, zone)):
+    for owner, rrset in ((b"", soa_of(found, zone)), *records(found, zone)):
         name = dns.name.from_wire(owner + apex, 0)[0]
         for wire in rrset.rdatas:
             rrtype = RdataType.make(rrset.rrtype)
@@ -126,4 +126,4 @@ def test_the_serial_follows_the_signatures() -> None:
     zone = place(found, CUSTOMER)
     assert zone.signed is not None
     since = zone.signed.signer.since(CUSTOMER)
-    assert since.to_bytes(4, "big") in soa_of(zone).rdatas[0]
+    assert since.to_bytes(4, "big") in soa_of(found, zone).rdatas[0]
