@@ -1,6 +1,6 @@
 """The operations on a server and its sources, and the properties that hold after each of them.
 
-1. The table is right: see `answers.py`.
+1. The table is right: see `observed.py`.
 2. A restart is no worse than a reload: both serve the same domains, and hold back the same losses.
 3. History leaves no trace: the answers follow from the sources' last good contents alone.
 4. No domain is lost, unless its source removed it within the limits or the operator accepted that.
@@ -26,8 +26,8 @@ from support.waiting import until
 from support.wire.queries import make_query
 from support.worlds.tables import expected
 
-from judge.answers import answers
 from judge.model import EVERYTHING, HOSTED, Model, check_losses
+from judge.observed import answers
 from judge.server import Server
 from judge.surroundings import CATALOG, FILES, NODES, PATTERNS, Panel, Setup
 from rrdns.features.dnssec import COMPONENT as DNSSEC

@@ -8,7 +8,7 @@ from collections.abc import Collection, Mapping
 from copy import deepcopy
 from dataclasses import dataclass, field
 
-from judge.answers import Answer
+from judge.observed import Answer
 from judge.surroundings import CATALOG, FILES, PATTERNS, Panel, Setup
 
 HOSTED = (*PATTERNS, CATALOG)

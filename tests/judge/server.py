@@ -29,6 +29,8 @@ _CONSTANTS = {
     "features.domain_sources.polling._RETRY_SECONDS": 240.0,
     "features.primaries.service._PAUSE_SECONDS": 0.0,
     "features.primaries.service._FIRST_PER_SECOND": 1e9,
+    # Beside other tests, a thread of low priority would hardly run.
+    "process.threads._NICENESS": 0,
     "service.accepted._FILES_PER_SECOND": 1e9,
     "service.publisher._COALESCE_SECONDS": 0.0,
     "config.files.reading._SECONDS": 60.0,

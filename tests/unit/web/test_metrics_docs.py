@@ -67,7 +67,7 @@ def test_the_label_values_match_the_code() -> None:
         "vote": {"up", "down"},
         # Phase durations are measured only for the regular (fast) SMTP check, which sends no
         # message.
-        "phase": {"connect", *PHASES.values()} - {"data", "message"},
+        "phase": {"connect", *PHASES.values()} - {"data", "message", "rset"},
     }
 
 

@@ -24,6 +24,8 @@ from rrdns.model.errors import RrdnsError
 from rrdns.model.names import from_text
 from rrdns.model.rrtypes import NOERROR, REFUSED, SERVFAIL, TXT
 from rrdns.service.publisher import Publisher
+from rrdns.service.serials import ZoneSerials
+from rrdns.store.serials import Serials
 
 APEX, MX1 = from_text("example.com."), from_text("mx1.example.com.")
 OWNER = b"\x0f_acme-challenge\x03mx1"
@@ -44,7 +46,7 @@ def texts(publisher):
 async def started(other_servers=(), **changes):
     config = with_section(configure(CONFIGURATION), PEERS, PeerSettings(other_servers))
     publisher = Publisher(replace(config, **changes))
-    acme = AcmeTexts(publisher, Secondaries(publisher))
+    acme = AcmeTexts(publisher, Secondaries(publisher, ZoneSerials(publisher, Serials())))
     async with AsyncExitStack() as stack:
         await acme.start(stack)
         publisher.begin()

@@ -18,7 +18,7 @@ from rrdns.features.domain_sources.fetcher import (
     Texts,
 )
 from rrdns.features.domain_sources.polling import ListSource, pause_after
-from rrdns.model.sources import Source, SourceState
+from rrdns.model.sources import Source
 
 SOURCE = Source("list", "default", ApiDomains())
 
@@ -47,8 +47,9 @@ class _Fetcher(Fetcher):
         await asyncio.Event().wait()
 
 
-async def _take(_source: Source, texts: Texts) -> SourceState:
-    return SourceState(domains=len(texts))
+async def _take(_source: Source, _texts: Texts) -> str:
+    """Hold every list back, so that the state shows that one has arrived."""
+    return "held back"
 
 
 async def _take_some(_source: Source, _texts: Texts) -> bool:
@@ -77,7 +78,7 @@ async def test_any_error_is_reported_and_followed_by_another_try(
     )
     source = follow(fetcher)
     try:
-        await until(lambda: source.state.domains, "the list")
+        await until(lambda: source.state.held_back, "the list")
         assert source.state.failures["local"] == 2
         assert source.state.failures["refused"] == 1
     finally:
@@ -100,7 +101,7 @@ async def test_a_missing_library_is_no_end(
 
     monkeypatch.setattr(listsource, "fetcher_for", fetcher_for)
     try:
-        await until(lambda: source.state.domains, "the list")
+        await until(lambda: source.state.held_back, "the list")
         assert source.tried.is_set()
     finally:
         source.close()
@@ -128,7 +129,7 @@ async def test_a_source_is_left_alone_as_long_as_it_wants(
     try:
         await source.tried.wait()
         source.refresh()
-        await until(lambda: source.state.domains, "the list")
+        await until(lambda: source.state.held_back, "the list")
         assert time.monotonic() - began >= 0.5
     finally:
         source.close()

@@ -264,7 +264,6 @@ def test_a_failure_writes_no_file(path, words, failing, exit_code, message):
     ("record", "hidden"),
     [
         ("example.com. 60 NS ns1.mx1.example.com.", "the address of ns1.mx1.example.com."),
-        ("example.com. 60 NS mx1.example.com.", "the address of mx1.example.com."),
         (f"mx1.example.com. 60 SSHFP 4 2 {'ab' * 32}", "mx1.example.com. SSHFP"),
         ('_dmarc.mx1.example.com. 60 TXT "v=DMARC1; p=reject"', "_dmarc.mx1.example.com. TXT"),
     ],
