@@ -223,3 +223,12 @@ def test_the_nodes_take_turns_at_being_asked():
     suspect, *others = nodes.targets
     asked = [each for _ in range(2) for each in nodes.fleet.pick(Group(Trait.UP), suspect, 2)]
     assert sorted(asked, key=others.index) == others
+
+
+def test_siblings_are_the_addresses_of_one_node_in_one_family():
+    fleet, settings = Fleet(), ProbeSettings()
+    nodes = {"192.0.2.1": "a", "192.0.2.2": "a", "2001:db8::1": "a", "192.0.2.3": "b"}
+    for address, node in nodes.items():
+        fleet.note(node, Target(address, settings), health.new_state(settings, 0.0))
+    siblings = fleet.siblings(Target("192.0.2.1", settings))
+    assert {key.address for key in siblings} == {"192.0.2.1", "192.0.2.2"}

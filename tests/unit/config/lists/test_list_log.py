@@ -84,3 +84,7 @@ def test_damage_is_named_but_a_torn_last_line_is_none(text, damage):
     with pytest.raises(ValueError, match=damage):
         check_syntax(text)
     check_syntax(b"+default\none.test\n*\n+default\ntwo.te")
+
+
+def test_names_without_a_profile_are_ignored_in_a_salvaged_file() -> None:
+    assert len(read_list(b"-\none.test\n+default\ntwo.test\n*\n", PROFILES)) == 1

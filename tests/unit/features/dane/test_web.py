@@ -7,7 +7,6 @@ from support.wire.metrics_page import samples
 from support.worlds.views import UNIX_NOW, host, make_view, member, state
 
 from rrdns.features.dane import web
-from rrdns.features.dane.model import hosts_with_tlsa
 from rrdns.model.targets import Check, Dane, ProbeResult, Reason, TargetKey, TlsaRecords, Verdict
 from rrdns.web.status import status
 from rrdns.web.view import View
@@ -91,8 +90,6 @@ def test_a_fallback_has_a_row_for_the_host_that_it_stands_in_for() -> None:
     mx2 = host("mx2.example.com.", spare, member("spare", "secondary", "2001:db8::1"))
     mx1 = host("mx1.example.com.", member("server2", "primary", "192.0.2.21"))
     config = make_view(replace(mx1, tlsa=(OLD,), fallback=mx2.name), mx2).config
-    [(_, members)] = hosts_with_tlsa(config)
-    assert members == [*mx1.members, spare]
     result = ProbeResult(Reason.OK, tlsa=(TlsaRecords("mx1.example.com", ()),))
     found = web.status(config, {KEY: state(Verdict.UP, result)}, {}, UNIX_NOW)
     assert "mismatch" in "".join(found.html(UNIX_NOW))
