@@ -24,6 +24,9 @@ _BYTES_PER_SECOND = 5_000_000
 # Startup waits at most this long for the old archive to be verified. The first write always waits
 # for the verification to finish.
 _VERIFY_SECONDS = 0.5
+# A start or a reload waits this long for its copy, unless the files are many or large.
+_SAVE_SECONDS = 2.0
+_FEW_FILES = 200
 
 
 class AcceptedConfiguration(Component):
@@ -55,6 +58,17 @@ class AcceptedConfiguration(Component):
             self._saver.start(stack)
             self._saver.note_change()
             guard(file.path).rewrite = guard(file.outline_path).rewrite = self._rewrite
+            await self.saved()
+
+    async def saved(self) -> None:
+        """Wait briefly for the copy of the active files.
+
+        A script may change them right after a start or a reload. They could then no longer be
+        copied, and the next start would have nothing to compare them with.
+        """
+        saver, is_few = self._saver, len(self._reloads.files) <= _FEW_FILES
+        if saver is not None and is_few and saver.pause_seconds < _SAVE_SECONDS / 4:
+            await saver.save_within(_SAVE_SECONDS)
 
     def _rewrite(self) -> None:
         self._kept = {}

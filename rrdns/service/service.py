@@ -133,6 +133,9 @@ class Service:
         self.reloads = Reloads(
             loaded, publisher, self.domain_lists, self._notify_systemd, features.load_for
         )
+        self._accepted = AcceptedConfiguration(
+            publisher, state_directory, self.reloads, self.domain_lists
+        )
         self._restart = PendingRestart(publisher)
         self.domains = Domains(self.domain_lists, self.reloads, publisher)
         verdict_file = partial(state_directory.file, VerdictFile)
@@ -189,10 +192,10 @@ class Service:
             ControlSocket(publisher, self),
             self.checking,
             self.domain_lists.first,
+            self._accepted,
             self.answers,
             features.late,
             self.reloads,
-            AcceptedConfiguration(publisher, state_directory, self.reloads, self.domain_lists),
             self.recent_leads,
             StateWatcher(state_directory),
         )
@@ -272,6 +275,7 @@ class Service:
         With `accept`, it is activated even if it has lost too many zones or domains.
         """
         done = await self.reloads.reload(Accept(everything=accept))
+        await self._accepted.saved()
         warnings = [*done.warnings, *(concern.text for concern in self._restart.status().concerns)]
         return replace(done, warnings=warnings, restart_needed=self._restart.keys)
 

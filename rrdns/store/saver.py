@@ -167,6 +167,6 @@ class BackgroundSaver(Saver[Callable[[], None] | None]):
     async def _save(self) -> None:
         await self._settled()
         self._changed.clear()
-        if (write := self._take()) is not None:
+        if (write := self._take()) is not None or self._waiting:
             self._current_write = asyncio.create_task(self._save_value(write))
             await asyncio.shield(self._current_write)

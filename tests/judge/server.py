@@ -16,7 +16,6 @@ from rrdns.features.dnssec.presigning_service import PresigningService
 from rrdns.features.domain_sources.polling import ListSource
 from rrdns.features.primaries.service import Primaries
 from rrdns.model.names import from_text
-from rrdns.service.accepted import AcceptedConfiguration
 from rrdns.service.cold_start import load_or_recall
 from rrdns.service.service import Service
 
@@ -101,9 +100,8 @@ class Server:
             await primaries._saves.save()
         for following in service.domain_lists._following.values():
             await self._refresh(ListSource, following.refresh)
-        (accepted,) = (each for each in service._order if isinstance(each, AcceptedConfiguration))
         await until(
-            lambda: service.reloads.state.stale or accepted._kept == service.reloads.files,
+            lambda: service.reloads.state.stale or service._accepted._kept == service.reloads.files,
             "the saved configuration",
         )
 

@@ -121,3 +121,7 @@ def tier_of(setup, number):
 
 def pool_of(setup, number):
     return "b" if setup.pools and number == len(setup.tiers) else "a"
+
+
+# These take longest to search, so another test file runs them beside the rest.
+LARGE = [*FLEETS, "default-cluster", "cluster", "agent"]

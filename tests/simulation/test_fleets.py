@@ -1,11 +1,11 @@
-"""The long search in fleets. It has its own file, so that it runs beside that of small setups."""
+"""The long searches of the fleets and other large setups, beside those of `test_simulation.py`."""
 
 import pytest
 from support.stages.scheduler import VIRTUAL_TIME
 
 from simulation.network import Network
 from simulation.search import Search
-from simulation.setups import FLEETS
+from simulation.setups import LARGE
 
 
 @pytest.fixture
@@ -14,7 +14,7 @@ def anyio_backend():
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("setup", FLEETS)
+@pytest.mark.parametrize("setup", LARGE)
 async def test_every_two_events_and_longer_sequences(setup):
     with Network().plugged_in() as network:
         search = Search(setup, network)

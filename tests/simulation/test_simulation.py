@@ -16,7 +16,7 @@ from simulation.lookalikes import LOOKALIKES
 from simulation.network import Network
 from simulation.scheduled import through_the_scheduler
 from simulation.search import Search, random_sequence
-from simulation.setups import FLEETS, SEARCHED
+from simulation.setups import LARGE, SEARCHED
 
 # situation -> the setup and its events, and the nodes whose IPv4 addresses are returned in the end
 # fmt: off
@@ -218,7 +218,7 @@ async def test_every_single_event(network, setup):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("setup", [name for name in SEARCHED if name not in FLEETS])
+@pytest.mark.parametrize("setup", [name for name in SEARCHED if name not in LARGE])
 @in_virtual_time
 async def test_every_two_events_and_longer_sequences(network, setup):
     search = Search(setup, network)

@@ -44,7 +44,7 @@ TIME_LIMITS = {
     "server.native_udp": ["_DRAIN_SECONDS"],
     "server.tcp": ["CLOSE_SECONDS", "_SWEEP_SECONDS"],
     "server.udp": ["_DRAIN_SECONDS"],
-    "service.accepted": ["_VERIFY_SECONDS"],
+    "service.accepted": ["_VERIFY_SECONDS", "_SAVE_SECONDS"],
     "service.answers": ["_CHECK_SECONDS"],
     "service.checks": ["_FIRST_ROUND_SECONDS", "_DISK_SECONDS"],
     "service.first_fetch": ["_SECONDS"],

@@ -30,7 +30,8 @@ def contents(
     """Return contents from zone-file text relative to `apex`, with the NS ns.other.test."""
     origin = from_text(apex)
     records, problems = parse_zone_file(f"@ NS ns.other.test.\n{text}", "zone", origin, 300)
-    assert problems == []
+    # Random names may repeat the zone's name.
+    assert [each for each in problems if "the zone is appended" not in each.message] == []
     rrsets: dict[bytes, dict[int, RRset]] = {}
     for entry in records:
         rrsets.setdefault(entry.owner[: -len(origin)], {})[entry.rrset.rrtype] = entry.rrset

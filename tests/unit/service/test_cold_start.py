@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 from support.stages.service import Stage
 from support.waiting import until
+from support.worlds.served import names
 
 from rrdns.config.files.loader import LoadResult, load
 from rrdns.model.errors import ConfigError, UnreadableError
@@ -194,3 +195,21 @@ def test_the_state_directory_of_a_broken_file(tmp_path: Path, written: str) -> N
     path = tmp_path / "rrdns.yaml"
     path.write_text(written.format("/var/lib/mail wall#1") + "\nnodes: [")
     assert list(_state_directories(path)) == [Path("/var/lib/mail wall#1")]
+
+
+async def test_an_edit_right_after_a_start_or_a_reload_is_still_compared(stage: Stage) -> None:
+    state = stage.path.parent / "state"
+    state.mkdir()
+
+    def write(word: str) -> None:
+        stage.write("127.0.4.1", check="none", domains=", ".join(names(30, word)))
+        text = stage.path.read_text()
+        stage.path.write_text(text.replace("state_directory: null", f"state_directory: {state}"))
+
+    write("first")
+    async with stage.running(state_directory=str(state)) as service:
+        write("second")
+        assert "first0.test." in _domains(load_or_recall(str(stage.path)))
+        assert not (await service.reload(accept=True)).refused
+        write("third")
+        assert "second0.test." in _domains(load_or_recall(str(stage.path)))
