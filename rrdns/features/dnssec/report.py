@@ -5,6 +5,7 @@ from collections.abc import Sequence
 from dataclasses import asdict
 from typing import Any
 
+from rrdns.features.dnssec.evidence import HELD
 from rrdns.features.dnssec.keys import Key
 from rrdns.features.dnssec.records import DIGESTS, ds_rdata, wanted_at_parent
 from rrdns.features.dnssec.rollover import Parent, Phase, compare, next_step, parent_step, phase
@@ -37,8 +38,9 @@ def describe(
 def records(apex: Name, keys: Sequence[Key], now: int) -> dict[str, list[str]]:
     """Return the DS records (by digest type) and the DNSKEY to submit to the parent, as text."""
     active = [key for key in keys if key.is_entry_point and key.is_active(now)]
-    # A first key may be rolled before it is in CDS. Its successor is not ready either.
-    old = [key for key in active if key.timing.sync_delete is not None]
+    # A first key may be rolled while its CDS waits for a name server, which may lack the new one.
+    held = [key for key in active if key.timing.sync_publish == HELD]
+    old = [key for key in held if key.timing.sync_delete is not None]
     wanted = wanted_at_parent(keys, now) or old or active
     found = {
         name: [_ds_text(ds_rdata(apex, key, digest)) for key in wanted]

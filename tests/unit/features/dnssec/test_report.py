@@ -4,6 +4,7 @@ import base64
 
 from support.worlds.signing import make_key
 
+from rrdns.features.dnssec.evidence import HELD
 from rrdns.features.dnssec.keys import Timing
 from rrdns.features.dnssec.records import SHA384, ds_rdata
 from rrdns.features.dnssec.report import describe, records
@@ -54,7 +55,7 @@ def test_the_ds_is_available_before_cds_is_published() -> None:
     assert records(ZONE, [signs_only], 10)["dnskey"] == []
 
 
-def test_a_first_key_that_is_rolled_early_keeps_its_ds() -> None:
-    old = make_key(ZONE, Timing(1, 1, 1, sync_publish=50, sync_delete=60))
+def test_a_first_key_that_is_rolled_while_it_is_held_keeps_its_ds() -> None:
+    old = make_key(ZONE, Timing(1, 1, 1, sync_publish=HELD, sync_delete=60))
     new = make_key(ZONE, Timing(9, 9, 9, sync_publish=60))
     assert records(ZONE, [old, new], 10) == records(ZONE, [old], 10)
