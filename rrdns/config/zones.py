@@ -290,6 +290,7 @@ class ZoneMaker:
             minimum_seconds=model.minimum,
             ttl_seconds=ttl_seconds if model.ttl is None else model.ttl,
             is_serial_given=model.serial is not None,
+            file_time=serial,
         )
 
 

@@ -113,9 +113,14 @@ def to_text(name: Name) -> str:
     return "".join(_label_text(label) + "." for label in name_labels)
 
 
+def to_bare_text(name: Name) -> str:
+    """Return a name in presentation format without its final dot."""
+    return to_text(name).removesuffix(".")
+
+
 def prefix_to_text(prefix: Prefix) -> str:
     """Return a prefix in presentation format, as a configuration writes it (``""``: apex)."""
-    return to_text(prefix + ROOT).removesuffix(".") if prefix else ""
+    return to_bare_text(prefix + ROOT)
 
 
 def _label_text(label: bytes) -> str:

@@ -39,6 +39,11 @@ def _no_end(_: Name) -> int | None:
     return None
 
 
+def holds_nothing_back(_snapshot: "Snapshot", _zone: Name, _client: bytes) -> bool:
+    """Allow every transfer; the default of `Snapshot.is_held_back`."""
+    return False
+
+
 @dataclass(frozen=True, slots=True)
 class Snapshot:
     """One immutable state of everything that determines the answers.
@@ -75,6 +80,8 @@ class Snapshot:
     - `left_seconds` returns the time until a zone from a primary expires; None for other zones.
     - `outdated` has the hosted zones and profiles of which a peer has later records, each with the
       Unix time at which this server found out.
+    - `is_held_back` returns whether the secondary at a packed address has a later version of a
+      zone, and must not get this snapshot's.
     """
 
     zones: Mapping[Name, Zone]
@@ -96,6 +103,9 @@ class Snapshot:
     feeds: tuple[PrimarySource, ...] = ()
     left_seconds: Callable[[Name], int | None] = field(default=_no_end, compare=False)
     outdated: Mapping[Name | str, int] = field(default_factory=dict, compare=False)
+    is_held_back: Callable[["Snapshot", Name, bytes], bool] = field(
+        default=holds_nothing_back, compare=False
+    )
     exposes_states: bool = True
     assessments: Assessments = field(default_factory=dict, compare=False)
     overrides: Mapping[tuple[str, str | None], Override] = field(

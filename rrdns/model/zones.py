@@ -35,6 +35,7 @@ class Soa:
       domains of a profile can share one SOA.
     - `is_serial_given` means that an operator configured the serial as a lower bound.
     - `lower_bound` keeps that bound after the serial has advanced (see `serials`).
+    - `file_time` is when the configuration files with these records were written, in Unix seconds.
     """
 
     mname: Name
@@ -48,6 +49,7 @@ class Soa:
     ttl_seconds: int
     is_serial_given: bool = False
     lower_bound: int = field(default=0, repr=False, compare=False)
+    file_time: int = field(default=0, repr=False, compare=False)
 
     @property
     def negative_ttl_seconds(self) -> int:

@@ -22,6 +22,7 @@ _WORDS = {
     "busy": "too many zone transfers are in progress",
     "withheld": "the zone's DNSSEC key is missing",
     "expired": "the zone was never received from its primary, or it has expired",
+    "outdated": "this secondary has a later version from a peer; see `rrdns status`",
     "formerr": "the request is malformed",
     "badkey": "the TSIG key's name or algorithm is not configured here",
     "badsig": "the signature is wrong: the TSIG secrets differ",

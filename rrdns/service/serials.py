@@ -13,7 +13,7 @@ from rrdns.model.domains import DomainMap
 from rrdns.model.names import ROOT, Name, from_text
 from rrdns.model.serials import newest
 from rrdns.model.settings import Config
-from rrdns.model.snapshot import Snapshot
+from rrdns.model.snapshot import Snapshot, holds_nothing_back
 from rrdns.model.sources import API
 from rrdns.model.zone_map import own_zones
 from rrdns.process.threads import in_background
@@ -84,7 +84,7 @@ class ZoneSerials(Component):
     - `are_lists_current`: this server's catalog may replace those of other servers. The feature
       `secondaries` keeps it up to date.
     - `has_own_history`: the saved serials are the last ones that this server has served.
-    - `outdated`: see `Snapshot.outdated`. The feature `secondaries` keeps it up to date.
+    - `outdated` and `is_held_back`: see `Snapshot`. The feature `secondaries` supplies them.
     """
 
     def __init__(self, publisher: Publisher, known: Serials) -> None:
@@ -92,6 +92,7 @@ class ZoneSerials(Component):
         self.are_lists_current = not may_miss_changes(publisher.config)
         self.has_own_history = _has_own_history(known)
         self.outdated: dict[Name | str, int] = {}
+        self.is_held_back: Callable[[Snapshot, Name, bytes], bool] = holds_nothing_back
         # The journals of zone changes for IXFR; None until a configuration has `transfers`.
         self._journals: ZoneJournals | None = None
         if publisher.config.transfers is not None:
@@ -264,6 +265,7 @@ class ZoneSerials(Component):
             journals=journals,
             left_seconds=self.left_seconds,
             outdated=self.outdated.copy(),
+            is_held_back=self.is_held_back,
         )
         if snapshot.signed or served.signed:
             zones = serials.resigned(snapshot, served if self._has_begun else None, now)
@@ -274,15 +276,15 @@ class ZoneSerials(Component):
         self._has_begun = True
         return snapshot
 
-    def note_held(self, name: Name, serial: int) -> bool:
+    def note_held(self, name: Name, serial: int, skew_seconds: int = 0) -> bool:
         """Record a secondary's serial for a zone; return whether it would ignore our next serial.
 
         If the serial equals ours, it belongs to another server's version of the zone, so our serial
         is raised at once.
 
         A serial newer than ours may come from a server with newer data. But a serial ahead of the
-        clock indicates a fault: a wrong clock, a restored backup or lost state. In that case the
-        next configuration gets a higher serial.
+        clock by more than `skew_seconds` indicates a fault: a wrong clock, a restored backup or
+        lost state. In that case the next configuration gets a higher serial.
         """
         snapshot = self._publisher.table.snapshot
         own = own_zones(snapshot.zones).get(name)
@@ -290,7 +292,7 @@ class ZoneSerials(Component):
             self._outdone[name] = serial
             self._publisher.note_change()
             return False
-        if not is_ahead(snapshot, name, serial, int(time.time())):
+        if not is_ahead(snapshot, name, serial, int(time.time()) + skew_seconds):
             return False
         self.overtake(name, serial)
         return True

@@ -1,8 +1,8 @@
 """A year of operation by the manual's commands, in which every customer's MX answer validates.
 
 `lab.check()` follows every step and every jump of the clock. Only a server that returns with old
-data may give other answers, and its status must then name the remedy. The secondaries may take the
-MX hosts' addresses from it, but no customer's records.
+data may give other answers, and its status must then name the remedy. The secondaries take none of
+its old records.
 """
 
 from pathlib import Path
@@ -124,7 +124,7 @@ def return_with_old_data(lab: NameServers, stale: Host, source: Host) -> None:
     )
 
     def rolled_back() -> list[str]:
-        return [fault for one in SECONDARIES for fault in lab.faults(one, mx_names=())]
+        return [fault for one in SECONDARIES for fault in lab.faults(one)]
 
     assert not rolled_back()
     # Both servers renew the signatures.

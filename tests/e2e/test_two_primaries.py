@@ -68,6 +68,14 @@ class Server:
         """Change the profile's MX record, in a file that was written `age_seconds` ago."""
         config = json.loads(self.path.read_text())
         config["profiles"]["default"]["mx"] = [f"{preference} mx1.example.com."]
+        self._write(config, age_seconds)
+
+    def set_nodes(self, *numbers: int, age_seconds: int = 0) -> None:
+        config = json.loads(self.path.read_text())
+        config["nodes"] = {f"filter{number}": f"192.0.2.1{number}" for number in numbers}
+        self._write(config, age_seconds)
+
+    def _write(self, config: dict, age_seconds: int) -> None:
         self.path.write_text(json.dumps(config))
         for path in self.directory.iterdir():
             os.utime(path, (time.time() - age_seconds,) * 2)
@@ -244,3 +252,42 @@ def test_a_new_server_keeps_its_old_signed_zone_to_itself(lab) -> None:
     second.start()
     second.wait_for_status("rrdns domain accept shop.test")
     assert place.ask("www.shop.test", "A") == {"192.0.2.2"}
+
+
+@pytest.mark.parametrize("kind", ["bind", "knot", "nsd"])
+def test_old_mx_hosts_reach_a_secondary_only_for_failover(kind, lab) -> None:
+    stale, good, place = lab
+    stale.stop()
+    if kind != "bind":
+        # The secondary tries the stale server first.
+        stale, good = good, stale
+
+    def wait_for_nodes(*numbers: int) -> None:
+        wanted = {f"192.0.2.1{number}" for number in numbers}
+        wait_until(lambda: place.ask("mx1.example.com", "A") == wanted, 120, f"nodes {numbers}")
+
+    def wait_for_hold() -> None:
+        stale.wait_for_status("has a later version of example.com")
+
+    good.set_nodes(1, 2, 3, 4)
+    good.start()
+    wait_for_nodes(1, 2, 3, 4)
+    stale.set_nodes(1, 2, 8, 9, age_seconds=86400)
+    stale.start()
+    wait_for_hold()
+    stale.run("node", "down", "filter8")
+    assert "192.0.2.19" not in place.ask("mx1.example.com", "A")
+    good.run("node", "down", "filter4")
+    wait_for_nodes(1, 2, 3)
+
+    stale.run("node", "down", "filter1")
+    wait_for_nodes(2, 9)
+    good.wait_for_status("has another version of example.com")
+    good.run("domain", "accept", "example.com")
+    wait_for_nodes(1, 2, 3)
+
+    wait_for_hold()
+    good.run("node", "down", "filter1")
+    wait_for_nodes(2, 3)
+    good.kill()
+    wait_for_nodes(2, 9)

@@ -94,6 +94,10 @@ class Signer(Protocol):
         """Return when the signatures or keys of a zone last changed, in unix seconds."""
         ...
 
+    def newest_key_time(self) -> int:
+        """Return when the newest active key began to sign, in unix seconds."""
+        ...
+
 
 @dataclass(frozen=True, slots=True)
 class Link:

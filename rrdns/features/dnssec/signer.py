@@ -123,6 +123,11 @@ class Signer:
         terms = self.terms
         return max(terms.windows.start(apex, terms.now), last_change(terms.keys, terms.now))
 
+    def newest_key_time(self) -> int:
+        """Return when the newest active key began to sign, in unix seconds."""
+        keys = (*self.ring.of_keys, *self.ring.of_rest)
+        return max((key.timing.activate or 0 for key in keys), default=0)
+
     def expiration(self, apex: Name) -> int:
         """Return when the signatures of a zone expire, in unix seconds."""
         windows = self.terms.windows

@@ -12,7 +12,7 @@ from rrdns.features.secondaries.catalog_changes import is_provisional
 from rrdns.features.secondaries.model import Listing, Version
 from rrdns.features.secondaries.peer_queries import PeerVersions
 from rrdns.model.endpoints import Endpoint
-from rrdns.model.names import Name, to_text
+from rrdns.model.names import Name, to_bare_text
 from rrdns.model.serials import is_newer
 from rrdns.model.settings import Config
 from rrdns.service.serials import may_miss_changes
@@ -122,7 +122,7 @@ class CatalogWatch:
         self, config: Config, listing: Listing, missing: Mapping[Endpoint, set[Name]], now: float
     ) -> Iterator[Concern]:
         """Yield what the catalog waits for and which zones are missing, with the remedies."""
-        accept = f"`rrdns domain accept {_shown(listing.catalog.name)}`"
+        accept = f"`rrdns domain accept {to_bare_text(listing.catalog.name)}`"
         if config.unloaded:
             sources = ", ".join(sorted(config.unloaded))
             text = (
@@ -140,9 +140,10 @@ class CatalogWatch:
             yield Concern(Level.WARNING, text)
         for secondary, names in missing.items():
             if names and self.is_lacking(secondary, now):
+                name = to_bare_text(next(iter(names)))
                 text = (
-                    f"the secondary {secondary} does not serve {_shown(next(iter(names)))}: if this"
-                    f" server has all domains, run {accept}; otherwise update its domain lists"
+                    f"the secondary {secondary} does not serve {name}: if this server has all"
+                    f" domains, run {accept}; otherwise update its domain lists"
                 )
                 yield Concern(Level.WARNING, text)
 
@@ -165,7 +166,3 @@ class CatalogWatch:
 
     def _is_established(self) -> bool:
         return not is_provisional(self._ours.serial, int(time.time()))
-
-
-def _shown(name: Name) -> str:
-    return to_text(name).removesuffix(".")

@@ -110,11 +110,11 @@ class Listing:
 
 @dataclass(frozen=True, slots=True)
 class Version:
-    """A server's version of its catalog, of a hosted zone or of a signed profile.
+    """A server's version of its catalog, of a zone or of a signed profile.
 
     - `members`: the number of zones in a catalog; otherwise 0.
-    - `edition`: a serial that renewed signatures do not raise. It is a profile's serial, or the one
-      that a hosted zone's owner has set.
+    - `edition`: a serial that health changes and renewed signatures do not raise. A hosted zone's
+      owner sets it. Otherwise it is the time of the records or of the newest key, if that is later.
     """
 
     serial: int

@@ -58,6 +58,7 @@ class Notifier:
     - `source`: the local address to send from, or None for any.
     - `on_other`: called with a zone and the secondary's serial if that serial is newer than ours.
       It is also called if the secondary reached our serial without a transfer from this server.
+      The last argument says whether the secondary was sent a NOTIFY, or only queried.
     """
 
     def __init__(
@@ -66,7 +67,7 @@ class Notifier:
         key: TsigKey | None,
         source: str | None,
         soas: Soas,
-        on_other: Callable[[Name, int], None] = lambda _zone, _serial: None,
+        on_other: Callable[[Name, int, bool], None] = lambda *_: None,
     ) -> None:
         self.endpoint = endpoint
         self.results: Counter[str] = Counter()
@@ -338,7 +339,7 @@ class Notifier:
         elif serial is None or not is_newer(entry.serial, serial):
             self._finish(zone)
             if serial is not None and (serial != entry.serial or entry.gets_notify):
-                self._on_other(zone, serial)
+                self._on_other(zone, serial, entry.gets_notify)
         elif not entry.gets_notify:
             self._send_notify(zone, FIRST_SECONDS)
         elif entry.stage is Stage.QUERIED:

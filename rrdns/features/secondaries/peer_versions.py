@@ -1,14 +1,17 @@
-"""The version of a catalog, hosted zone or profile, as one rrdns server reports it to another.
+"""The version of a catalog, zone or profile, as one rrdns server reports it to another.
 
 Serials cannot tell whether two servers have the same data. So a server asks its peers for a record
 of a private type at the zone's apex, and signs the query with a secondary's TSIG key.
 """
 
 import struct
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import lru_cache
+from hashlib import blake2b
 from typing import Final
 
+from rrdns.features.acme.updates import LABEL as CHALLENGE_LABEL
+from rrdns.features.dnssec.model import Signed
 from rrdns.features.secondaries.model import Version
 from rrdns.model.names import Name, from_text
 from rrdns.model.snapshot import Snapshot
@@ -30,7 +33,7 @@ def signed_profiles(snapshot: Snapshot) -> dict[Name, str]:
 
 
 def version_of(snapshot: Snapshot, name: Name) -> Version | None:
-    """Return our version of the catalog, a complete hosted zone or a signed profile, or None."""
+    """Return our version of the catalog, a complete zone or a signed profile, or None."""
     listing = snapshot.listing
     if listing is not None and listing.catalog.name == name:
         fingerprint = listing.fingerprint.to_bytes(_DIGEST_BYTES, "big")
@@ -38,25 +41,53 @@ def version_of(snapshot: Snapshot, name: Name) -> Version | None:
     zone = snapshot.zones.get(name)
     if zone is None and (profile := signed_profiles(snapshot).get(name)) is not None:
         contents = snapshot.profiles[profile].contents
-        return Version(contents.soa.serial, 0, bytes.fromhex(digest(contents)), contents.soa.serial)
-    if zone is None or zone.whole is None or zone.contents.is_partial:
+        return _with_keys(contents, contents.soa.serial, snapshot.signed[profile])
+    if zone is None or zone.contents.is_partial or name in snapshot.withheld:
         return None
     contents = zone.contents
-    is_signed = name in own_zones(snapshot.zones)
-    text = _cached_digest(_ByIdentity(id(contents), contents)) if is_signed else digest(contents)
-    return Version(contents.soa.serial, 0, bytes.fromhex(text), lower_bound_of(contents))
+    if zone.whole is None:
+        return _with_keys(contents, contents.soa.file_time, snapshot.signed.get(name))
+    is_packed = name not in own_zones(snapshot.zones)
+    records = bytes.fromhex(digest(contents)) if is_packed else _records_digest(contents)
+    return Version(contents.soa.serial, 0, records, lower_bound_of(contents))
+
+
+def _with_keys(contents: Contents, edition: int, signed: Signed | None) -> Version:
+    """Return a version in which a key rollover counts as a change of the records."""
+    key_time = 0 if signed is None else signed.signer.newest_key_time()
+    both = _hashed(_records_digest(contents), key_time)
+    return Version(contents.soa.serial, 0, both, max(edition, key_time) % 2**32)
 
 
 @dataclass(frozen=True, slots=True)
 class _ByIdentity:
-    identity: int
+    identity: tuple[int, int]
     contents: Contents = field(compare=False)
 
 
-@lru_cache(maxsize=64)
-def _cached_digest(key: _ByIdentity) -> str:
-    # Signed zones are not packed, so their digest is too slow to repeat every few seconds.
-    return digest(key.contents)
+def _records_digest(contents: Contents) -> bytes:
+    # The digest of a zone that is not packed is too slow to repeat every few seconds.
+    return _cached_digest(_ByIdentity((id(contents.rrsets), id(contents.hosts)), contents))
+
+
+@lru_cache(maxsize=128)
+def _cached_digest(key: _ByIdentity) -> bytes:
+    contents = key.contents
+    if not contents.hosts:
+        return bytes.fromhex(digest(contents))
+    # ACME challenges come and go without a change of the configuration.
+    challenges = {CHALLENGE_LABEL + owner for owner in contents.hosts}
+    rrsets = {owner: types for owner, types in contents.rrsets.items() if owner not in challenges}
+    addresses = sorted(
+        (owner, member.target.packed)
+        for owner, host in contents.hosts.items()
+        for member in host.members
+    )
+    return _hashed(digest(replace(contents, rrsets=rrsets)), addresses)
+
+
+def _hashed(*parts: object) -> bytes:
+    return blake2b(repr(parts).encode(), digest_size=_DIGEST_BYTES).digest()
 
 
 def rdata_of(version: Version) -> bytes:

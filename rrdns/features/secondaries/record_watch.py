@@ -48,6 +48,13 @@ class RecordWatch:
         self._suspects = {zone: questions for zone, (_, questions) in found}
 
 
+async def served_serial(where: Endpoint, zone: Name) -> int | None:
+    """Return a secondary's serial of a zone; None if it is silent or does not serve the zone."""
+    reply = await query_server(where, zone, SOA)
+    soas = [] if reply is None else records(reply, SOA, zone)
+    return serial_of(soas[0][0]) if soas else None
+
+
 def _one_per_profile(snapshot: Snapshot, names: Iterable[Name]) -> Iterable[Name]:
     chosen: dict[Name | str, Name] = {}
     for name in names:
@@ -75,11 +82,9 @@ async def _differences(
     A secondary with a lower serial is only behind, which the notifier handles.
     """
     place = zone_at(snapshot, zone)
-    reply = None if place is None else await query_server(where, zone, SOA)
-    soas = [] if reply is None else records(reply, SOA, zone)
-    if place is None or not soas:
+    serial = None if place is None else await served_serial(where, zone)
+    if place is None or serial is None:
         return None
-    serial = serial_of(soas[0][0])
     if is_newer(serial_of(soa_of(snapshot, place).rdatas[0]), serial):
         return None
     differing = []

@@ -272,6 +272,8 @@ def _zone(
         return refused(REFUSED, "udp")
     if source.withheld is not None:
         return refused(SERVFAIL, source.withheld)
+    if query.rrtype != SOA and snapshot.is_held_back(snapshot, query.name, asker.client):
+        return refused(SERVFAIL, "outdated")
     serial = serial_of(source.soa.rdatas[0])
     apex = streams.apex_reference(query.question, query.name)
     opt = _opt(query, snapshot, asker, source.soa)

@@ -15,6 +15,7 @@ from rrdns.features.secondaries.differences import serial_of
 from rrdns.features.secondaries.model import LastTransfer, Secondary, SecondaryState
 from rrdns.features.secondaries.notifier import Notifier
 from rrdns.features.secondaries.notify_state import source_for
+from rrdns.features.secondaries.own_zone_watch import OwnZoneWatch
 from rrdns.features.secondaries.requests import Report
 from rrdns.features.secondaries.versions import SecondaryVersions
 from rrdns.features.secondaries.watch import Evidence, Watch, Watched
@@ -41,6 +42,10 @@ _log = logging.getLogger("rrdns")
 # The minimum interval at which a zone's serial is raised to overtake a secondary's serial.
 _STEP_SECONDS = 60.0
 _GATHER_SECONDS = 0.1
+# How far a peer's serials may be ahead of our clock; TSIG allows five minutes on either side.
+_CLOCK_SKEW_SECONDS = 600
+# The first NOTIFY waits at most this long for the comparison with the peers.
+_COMPARE_SECONDS = 3.0
 
 
 class _TrackedSecondary:
@@ -61,7 +66,7 @@ class _TrackedSecondary:
 def create(context: Context) -> "Secondaries":
     """Return the feature's component, which gets the result of each transfer."""
     secondaries = Secondaries(context.publisher, context.serials)
-    context.domains.republish = secondaries.watch.accept
+    context.domains.republish = secondaries.accept
     context.answers.set_transfer_listener(secondaries.note_transfer)
     return secondaries
 
@@ -71,6 +76,8 @@ class Secondaries(Component):
 
     def __init__(self, publisher: Publisher, serials: ZoneSerials) -> None:
         self.watch = Watch(publisher, serials, self._watched)
+        self._own_zones = OwnZoneWatch(publisher, self._transferred, self._republish)
+        serials.is_held_back = self._own_zones.is_held_back
         self._publisher = publisher
         self._note_held = serials.note_held
         self._versions = SecondaryVersions(serials.note_held)
@@ -88,7 +95,31 @@ class Secondaries(Component):
         self._loop = asyncio.get_running_loop()
         stack.callback(self._end)
         self.adopt(self._publisher.config)
-        self._tasks.start(self.watch.run())
+        self._tasks.start(self._own_zones.run())
+        self._tasks.start(self._run_watch())
+
+    async def _first_comparison(self) -> None:
+        with suppress(TimeoutError):
+            async with asyncio.timeout(_COMPARE_SECONDS):
+                await self._own_zones.has_compared.wait()
+
+    async def _run_watch(self) -> None:
+        await self._first_comparison()
+        await self.watch.run()
+
+    async def accept(self, text: str) -> bool:
+        """Make the secondaries take our catalog, or a zone that differs; False for other names."""
+        name = text.lower().removesuffix(".")
+        return self._own_zones.accept(name) or await self.watch.accept(name)
+
+    def _transferred(self) -> dict[Endpoint, dict[Name, int]]:
+        return {place: each.serials for place, each in self._tracked.items()}
+
+    def _republish(self, apex: Name) -> None:
+        """Give an own zone a new serial, so that the secondaries transfer it from here."""
+        zone = self._publisher.table.snapshot.zones.get(apex)
+        if zone is not None:
+            self._note_held(apex, _serial(zone))
 
     def _watched(self) -> Watched:
         return {place: (each.notifier, each.evidence) for place, each in self._tracked.items()}
@@ -102,7 +133,7 @@ class Secondaries(Component):
 
     def status(self) -> FeatureStatus:
         """Return the state of each secondary."""
-        return web.status(self.states(), tuple(self.watch.concerns()))
+        return web.status(self.states(), (*self._own_zones.concerns(), *self.watch.concerns()))
 
     def adopt(self, config: Config) -> None:
         """Switch to a new configuration's secondaries, and notify the new ones of all zones."""
@@ -128,8 +159,9 @@ class Secondaries(Component):
                 notifier = None
                 if secondary.gets_notify:
                     source = source_for(place, config.server.listen)
+                    soas = partial(self._offered_soa, secondary.network.network_address.packed)
                     notifier = Notifier(
-                        place, secondary.key, source, self._soa, partial(self._on_other, place)
+                        place, secondary.key, source, soas, partial(self._on_other, place)
                     )
                     new.append(notifier)
                 self._tracked[place] = _TrackedSecondary(secondary, notifier)
@@ -148,7 +180,12 @@ class Secondaries(Component):
         place = zone_at(snapshot, zone)
         return None if place is None or place.contents.is_partial else soa_of(snapshot, place)
 
+    def _offered_soa(self, client: bytes, zone: Name) -> RRset | None:
+        is_held_back = self._own_zones.is_held_back(self._publisher.table.snapshot, zone, client)
+        return None if is_held_back else self._soa(zone)
+
     async def _notify_all(self, notifiers: list[Notifier]) -> None:
+        await self._first_comparison()
         snapshot = self._publisher.table.snapshot
         names = await in_background(lambda: [*snapshot.zones, *snapshot.domains])
         for notifier in notifiers:
@@ -200,9 +237,9 @@ class Secondaries(Component):
         """
         for apex, zone in own_zones(self._publisher.table.snapshot.zones).items():
             if zone.contents.hosts and self._tracked:
-                self._note_held(apex, _serial(zone))
+                self._republish(apex)
 
-    def _on_other(self, place: Endpoint, zone: Name, serial: int) -> None:
+    def _on_other(self, place: Endpoint, zone: Name, serial: int, was_notified: bool) -> None:
         """Raise our serial past a secondary's, unless the secondary may have later data."""
         snapshot, tracked = self._publisher.table.snapshot, self._tracked[place]
         own, now = own_zones(snapshot.zones).get(zone), time.monotonic()
@@ -229,7 +266,9 @@ class Secondaries(Component):
         # Rate limit, in case a secondary always reports a newer serial.
         if now - self._stepped.get(zone, -_STEP_SECONDS) < _STEP_SECONDS:
             return
-        if self._note_held(zone, serial):
+        # Without a change of ours to deliver, a serial near the clock is a peer's later change.
+        is_sample = tracked.evidence.is_sampled and not was_notified
+        if self._note_held(zone, serial, _CLOCK_SKEW_SECONDS if is_sample else 0):
             self._stepped[zone] = now
             _log.info(
                 "event=serial_stepped zone=%s secondary=%d: a secondary has a newer serial than"
@@ -307,6 +346,7 @@ class Secondaries(Component):
                 for soa, serial in soas
             )
             return SecondaryState(place.address, place.port, behind, last_transfer=tracked.last)
+        differing = self._own_zones.differing(place) | tracked.evidence.records.differing.keys()
         return SecondaryState(
             place.address,
             place.port,
@@ -315,7 +355,7 @@ class Secondaries(Component):
             notifier.last,
             tracked.last,
             notifier.late,
-            ahead=len(tracked.evidence.ahead) + len(tracked.evidence.records.differing),
+            ahead=len(tracked.evidence.ahead) + len(differing),
             refuses=not notifier.is_open
             and tracked.last is None
             and notifier.last is not None

@@ -24,7 +24,7 @@ from rrdns.features.secondaries.peer_versions import signed_profiles, version_of
 from rrdns.features.secondaries.record_watch import RecordWatch
 from rrdns.model.domains import DomainMap
 from rrdns.model.endpoints import Endpoint
-from rrdns.model.names import Name, to_text
+from rrdns.model.names import Name, to_bare_text
 from rrdns.model.serials import is_newer, newest
 from rrdns.model.snapshot import Snapshot
 from rrdns.model.zone_map import own_zones, packed_zones
@@ -119,18 +119,17 @@ class Watch:
             return is_alone
         return is_alone and not self._serials.has_own_history and not evidence.is_sampled
 
-    async def accept(self, text: str) -> bool:
+    async def accept(self, name: str) -> bool:
         """Make the secondaries take our catalog, or a zone that differs; False for other names."""
-        wanted = f"{text.lower().removesuffix('.')}."
         listing = self._publisher.table.snapshot.listing
-        if listing is not None and to_text(listing.catalog.name) == wanted:
+        if listing is not None and to_bare_text(listing.catalog.name) == name:
             self.catalog.confirm()
             await self._republish_catalog()
             return True
         for _, evidence in self._watched().values():
             other = evidence.higher | evidence.ahead | evidence.records.differing
             for zone, serial in other.items():
-                if to_text(zone) == wanted:
+                if to_bare_text(zone) == name:
                     self._serials.overtake(zone, serial)
                     await self._publisher.revise(replace)
                     return True
@@ -145,14 +144,14 @@ class Watch:
             yield from self.catalog.concerns(self._publisher.config, listing, missing, now)
         for place, (_, evidence) in watched.items():
             for zone in islice(evidence.ahead, 1):
-                name = to_text(zone).removesuffix(".")
+                name = to_bare_text(zone)
                 text = (
                     f"the secondary {place} may have another server's version of {name}: update"
                     f" the older copy, or run `rrdns domain accept {name}` if this server is right"
                 )
                 yield Concern(Level.WARNING, text)
             for zone in islice(evidence.records.differing, 1):
-                name = to_text(zone).removesuffix(".")
+                name = to_bare_text(zone)
                 text = (
                     f"the secondary {place} serves other records for {name}: give all servers the"
                     f" same configuration, or run `rrdns domain accept {name}` if this one is right"
@@ -275,7 +274,12 @@ class Watch:
                 evidence.is_sampled = True
                 for zone in self._sample & own_zones(snapshot.zones).keys():
                     # After a restart, only the peers can tell whose records go with our serial.
-                    if zone not in evidence.ahead and (ours := version_of(snapshot, zone)):
+                    is_hosted = snapshot.zones[zone].whole is not None
+                    if (
+                        is_hosted
+                        and zone not in evidence.ahead
+                        and (ours := version_of(snapshot, zone))
+                    ):
                         evidence.higher.setdefault(zone, ours.serial)
                 notifier.notify_if_outdated([*self._sample, *notifier.missing - self._sample])
 

@@ -227,11 +227,11 @@ class NameServers:
         except BadAnswerError:
             return 0
 
-    def faults(self, server: str, mx_names: tuple[str, ...] = MX_NAMES) -> Iterator[str]:
+    def faults(self, server: str) -> Iterator[str]:
         """Describe a server's answers that are stale, or would not validate until the next jump."""
         ask = partial(self._client.ask, ADDRESSES[server])
         wanted = [
-            *((name, name, "A", {f"192.0.2.{self.version}"}) for name in mx_names),
+            *((name, name, "A", {f"192.0.2.{self.version}"}) for name in MX_NAMES),
             *((name, name, "MX", set(self._mx())) for name in self.customers),
             (HOSTED, f"www.{HOSTED}", "A", {f"203.0.113.{self.version}"}),
         ]

@@ -98,7 +98,7 @@ async def stage(
     key: TsigKey | None = FLEET,
     serials: Iterator[int] | None = None,
     held: dict[str, int] | None = None,
-    on_other: Callable[[Name, int], None] = lambda *_: None,
+    on_other: Callable[[Name, int, bool], None] = lambda *_: None,
 ) -> AsyncIterator[tuple[Secondary, Notifier]]:
     secondary = Secondary(answer, {to_text(zone): 7 for zone in ZONES} if held is None else held)
 
@@ -262,10 +262,10 @@ async def test_a_secondary_that_refuses_queries_is_still_notified(is_silent: boo
 async def test_a_newer_serial_than_ours_is_passed_on() -> None:
     newer = []
     held = {"zone0.test.": 9}
-    async with stage(says(), held=held, on_other=lambda *pair: newer.append(pair)) as (_, notifier):
+    async with stage(says(), held=held, on_other=lambda *call: newer.append(call)) as (_, notifier):
         notifier.notify(ZONES[0])
         await until(lambda: not notifier.behind, "what it has")
-    assert newer == [(ZONES[0], 9)]
+    assert newer == [(ZONES[0], 9, True)]
 
 
 async def test_an_unsigned_answer_counts_for_nothing() -> None:

@@ -1,9 +1,13 @@
 """Tests the versions of the catalog and of hosted zones that peers ask each other for."""
 
+from dataclasses import replace
+
 import dns.message
 from support.worlds.secondaries import APEX, OTHER, ask, world
-from support.worlds.tables import CONFIGURATION, configure
+from support.worlds.signing import USED, signed
+from support.worlds.tables import CONFIGURATION, configure, snapshot_of
 
+from rrdns.features.acme.updates import with_texts
 from rrdns.features.secondaries.model import Version
 from rrdns.features.secondaries.peer_versions import VERSION_TYPE, read_version, version_of
 from rrdns.model.names import from_text
@@ -25,7 +29,6 @@ def test_the_digest_of_a_hosted_zone_ignores_its_serial() -> None:
     assert hosted(7, "192.0.2.1").serial == 7
     assert hosted(7, "192.0.2.1").digest == hosted(8, "192.0.2.1").digest
     assert hosted(7, "192.0.2.1").digest != hosted(7, "192.0.2.2").digest
-    assert version_of(world(), APEX) is None
 
 
 def test_a_signed_hosted_zone_has_a_version_too() -> None:
@@ -44,4 +47,21 @@ def test_only_a_secondarys_key_gets_the_version() -> None:
     assert read_version(rrset[0].data) == Version(9, 0, bytes(16))
     assert read_version(rrset[0].data[:-1]) is None
     assert not answer("catalog.example.com", key=OTHER)
-    assert not answer("example.com")
+    assert not answer("customer.test")
+
+
+def test_the_version_of_an_own_zone_covers_its_nodes_but_no_acme_challenge() -> None:
+    ours, renumbered = snapshot_of(), snapshot_of(CONFIGURATION.replace("2.11", "2.19"))
+    assert version_of(renumbered, APEX).digest != version_of(ours, APEX).digest
+    zone = with_texts(ours.zones[APEX], [(from_text("mx1.example.com"), b"\1a")], ())
+    assert zone != ours.zones[APEX]
+    assert version_of(replace(ours, zones={APEX: zone}), APEX) == version_of(ours, APEX)
+
+
+def test_a_new_key_makes_a_later_version() -> None:
+    unsigned = snapshot_of()
+    now = version_of(unsigned, APEX).edition + 60
+    old, rolled = (signed(unsigned, now=now, timing=replace(USED, activate=at)) for at in (1, now))
+    for name in (APEX, from_text("default.profile")):
+        assert version_of(old, name).digest != version_of(rolled, name).digest
+        assert (version_of(old, name).edition, version_of(rolled, name).edition) == (now - 60, now)

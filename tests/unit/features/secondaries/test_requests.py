@@ -319,3 +319,11 @@ def test_a_secondary_hears_how_long_it_may_answer(
     seconds = 14 * 86400 if left is None else left
     assert (option.otype, option.to_wire()) == (9, seconds.to_bytes(4, "big"))
     assert reply.answer[0].rdtype == dns.rdatatype.SOA
+
+
+def test_a_zone_that_is_held_back_is_not_transferred() -> None:
+    snapshot = replace(world(), is_held_back=lambda _snapshot, zone, _client: zone == APEX)
+    for request in (axfr(), ixfr(1)):
+        found, messages = ask(snapshot, request)
+        assert (rcode(messages), found.report.result) == ("SERVFAIL", "outdated")
+    assert rcode(ask(snapshot, axfr("customer.test"))[1]) == "NOERROR"

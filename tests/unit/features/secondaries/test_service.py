@@ -1,6 +1,7 @@
 """Tests which secondaries get NOTIFY, for which zones, and from which source address."""
 
 import asyncio
+import time
 from contextlib import AsyncExitStack
 from dataclasses import replace
 from typing import Any
@@ -104,3 +105,20 @@ async def test_hosts_are_fetched_from_here_once_another_server_is_dead() -> None
         await secondaries.start(stack)
         secondaries.take_over()
     assert renewed == [(OURS, publisher.table.snapshot.zones[OURS].contents.soa.serial)]
+
+
+@pytest.mark.parametrize(
+    ("lead_seconds", "was_notified", "is_overtaken"),
+    [(120, True, True), (120, False, False), (86400, False, True)],
+)
+async def test_a_routine_query_does_not_undo_a_peers_later_failover(
+    caplog: pytest.LogCaptureFixture, lead_seconds: int, was_notified: bool, is_overtaken: bool
+) -> None:
+    caplog.set_level("INFO")
+    secondaries = secondaries_of("transfers: {secondaries: [{address: 127.0.0.1, port: 1}]}\n")
+    async with AsyncExitStack() as stack:
+        await secondaries.start(stack)
+        ((place, tracked),) = secondaries._tracked.items()
+        tracked.evidence.is_sampled = True
+        secondaries._on_other(place, OURS, int(time.time()) + lead_seconds, was_notified)
+    assert ("event=serial_stepped" in caplog.text) is is_overtaken
