@@ -39,9 +39,16 @@ def _no_end(_: Name) -> int | None:
     return None
 
 
-def holds_nothing_back(_snapshot: "Snapshot", _zone: Name, _client: bytes) -> bool:
-    """Allow every transfer; the default of `Snapshot.is_held_back`."""
-    return False
+@dataclass(frozen=True, slots=True)
+class PeerCopies:
+    """Tells any thread what the secondary at a packed address got from another primary.
+
+    - `has_later_zone(snapshot, zone, address)`: it must not get the snapshot's version of the zone.
+    - `has_other_catalog(serial, address)`: its catalog may differ from ours with that serial.
+    """
+
+    has_later_zone: Callable[["Snapshot", Name, bytes], bool] = lambda *_: False
+    has_other_catalog: Callable[[int, bytes], bool] = lambda *_: False
 
 
 @dataclass(frozen=True, slots=True)
@@ -80,8 +87,7 @@ class Snapshot:
     - `left_seconds` returns the time until a zone from a primary expires; None for other zones.
     - `outdated` has the hosted zones and profiles of which a peer has later records, each with the
       Unix time at which this server found out.
-    - `is_held_back` returns whether the secondary at a packed address has a later version of a
-      zone, and must not get this snapshot's.
+    - `peer_copies` restricts transfers to secondaries that have other primaries too.
     """
 
     zones: Mapping[Name, Zone]
@@ -103,9 +109,7 @@ class Snapshot:
     feeds: tuple[PrimarySource, ...] = ()
     left_seconds: Callable[[Name], int | None] = field(default=_no_end, compare=False)
     outdated: Mapping[Name | str, int] = field(default_factory=dict, compare=False)
-    is_held_back: Callable[["Snapshot", Name, bytes], bool] = field(
-        default=holds_nothing_back, compare=False
-    )
+    peer_copies: PeerCopies = field(default=PeerCopies(), compare=False)
     exposes_states: bool = True
     assessments: Assessments = field(default_factory=dict, compare=False)
     overrides: Mapping[tuple[str, str | None], Override] = field(

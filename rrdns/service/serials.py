@@ -13,7 +13,7 @@ from rrdns.model.domains import DomainMap
 from rrdns.model.names import ROOT, Name, from_text
 from rrdns.model.serials import newest
 from rrdns.model.settings import Config
-from rrdns.model.snapshot import Snapshot, holds_nothing_back
+from rrdns.model.snapshot import PeerCopies, Snapshot
 from rrdns.model.sources import API
 from rrdns.model.zone_map import own_zones
 from rrdns.process.threads import in_background
@@ -84,7 +84,7 @@ class ZoneSerials(Component):
     - `are_lists_current`: this server's catalog may replace those of other servers. The feature
       `secondaries` keeps it up to date.
     - `has_own_history`: the saved serials are the last ones that this server has served.
-    - `outdated` and `is_held_back`: see `Snapshot`. The feature `secondaries` supplies them.
+    - `outdated` and `peer_copies`: see `Snapshot`. The feature `secondaries` supplies them.
     """
 
     def __init__(self, publisher: Publisher, known: Serials) -> None:
@@ -92,7 +92,7 @@ class ZoneSerials(Component):
         self.are_lists_current = not may_miss_changes(publisher.config)
         self.has_own_history = _has_own_history(known)
         self.outdated: dict[Name | str, int] = {}
-        self.is_held_back: Callable[[Snapshot, Name, bytes], bool] = holds_nothing_back
+        self.peer_copies = PeerCopies()
         # The journals of zone changes for IXFR; None until a configuration has `transfers`.
         self._journals: ZoneJournals | None = None
         if publisher.config.transfers is not None:
@@ -265,7 +265,7 @@ class ZoneSerials(Component):
             journals=journals,
             left_seconds=self.left_seconds,
             outdated=self.outdated.copy(),
-            is_held_back=self.is_held_back,
+            peer_copies=self.peer_copies,
         )
         if snapshot.signed or served.signed:
             zones = serials.resigned(snapshot, served if self._has_begun else None, now)

@@ -272,7 +272,8 @@ def _zone(
         return refused(REFUSED, "udp")
     if source.withheld is not None:
         return refused(SERVFAIL, source.withheld)
-    if query.rrtype != SOA and snapshot.is_held_back(snapshot, query.name, asker.client):
+    copies = snapshot.peer_copies
+    if query.rrtype != SOA and copies.has_later_zone(snapshot, query.name, asker.client):
         return refused(SERVFAIL, "outdated")
     serial = serial_of(source.soa.rdatas[0])
     apex = streams.apex_reference(query.question, query.name)
@@ -287,11 +288,13 @@ def _zone(
     kind, sent = "axfr", streams.whole(source.soa, source.records, apex)
     if client_serial is not None:
         changes = since(source.journal, client_serial, source.soa.rdatas[0])
+        is_catalog = query.name == snapshot.catalog_name
+        has_other_base = is_catalog and copies.has_other_catalog(client_serial, asker.client)
         if not is_newer(serial, client_serial) or asker.transport is Transport.UDP:
             # Send only the SOA: either the client is up to date, or it used UDP and must retry over
             # TCP (RFC 1995, section 2).
             kind, sent = "soa", streams.encode(b"", source.soa, apex)
-        elif changes is not None:
+        elif changes is not None and not has_other_base:
             kind, sent = "ixfr", streams.incremental(source.soa, changes, apex)
     messages = streams.messages(query, sent, opt)
     if is_busy:

@@ -16,6 +16,7 @@ from rrdns.features.secondaries.model import LastTransfer, Secondary, SecondaryS
 from rrdns.features.secondaries.notifier import Notifier
 from rrdns.features.secondaries.notify_state import source_for
 from rrdns.features.secondaries.own_zone_watch import OwnZoneWatch
+from rrdns.features.secondaries.peer_queries import has_peers
 from rrdns.features.secondaries.requests import Report
 from rrdns.features.secondaries.versions import SecondaryVersions
 from rrdns.features.secondaries.watch import Evidence, Watch, Watched
@@ -25,7 +26,7 @@ from rrdns.model.endpoints import Endpoint
 from rrdns.model.names import Name, to_text
 from rrdns.model.serials import is_newer
 from rrdns.model.settings import Config
-from rrdns.model.snapshot import Snapshot
+from rrdns.model.snapshot import PeerCopies, Snapshot
 from rrdns.model.zone_map import changed_zones, own_zones, packed_zones
 from rrdns.model.zones import Profile, RRset, Zone
 from rrdns.process.tasks import Tasks
@@ -77,7 +78,9 @@ class Secondaries(Component):
     def __init__(self, publisher: Publisher, serials: ZoneSerials) -> None:
         self.watch = Watch(publisher, serials, self._watched)
         self._own_zones = OwnZoneWatch(publisher, self._transferred, self._republish)
-        serials.is_held_back = self._own_zones.is_held_back
+        serials.peer_copies = PeerCopies(self._own_zones.is_held_back, self._has_other_catalog)
+        # The serial of the catalog that each client last transferred from here, by packed address.
+        self._sent_catalogs: dict[bytes, int] = {}
         self._publisher = publisher
         self._note_held = serials.note_held
         self._versions = SecondaryVersions(serials.note_held)
@@ -303,6 +306,7 @@ class Secondaries(Component):
         is_catalog = listing is not None and listing.catalog.name == report.zone
         is_catalog &= report.kind != "soa"
         if is_catalog:
+            self._sent_catalogs[client] = report.serial
             self.watch.note_catalog_transfer()
         for tracked in candidates:
             tracked.last = LastTransfer(unix_now, report.zone, report.serial)
@@ -317,6 +321,15 @@ class Secondaries(Component):
         if report.zone in own_zones(self._publisher.table.snapshot.zones):
             self._versions.note_transfer(str(address), report.zone, report.serial)
         self._taken.set()
+
+    def _has_other_catalog(self, serial: int, client: bytes) -> bool:
+        """Return whether a client may have got its catalog elsewhere. Thread-safe.
+
+        In a burst of changes, two servers give different catalogs the same serial. Our journal
+        would then skip a change for good, so such a client needs a full transfer.
+        """
+        sent = self._sent_catalogs.get(client)
+        return has_peers(self._publisher.config) if sent is None else is_newer(serial, sent)
 
     async def take(self, zone: Name, seconds: float) -> None:
         """Wait until all secondaries of our zones have the newest serials, or until a timeout."""

@@ -35,7 +35,7 @@ from rrdns.features.secondaries.model import NO_CHANGES, Change, Secondary, Tsig
 from rrdns.features.secondaries.requests import Report, answer, concerns, updated
 from rrdns.model.names import from_text
 from rrdns.model.rrtypes import A
-from rrdns.model.snapshot import Snapshot
+from rrdns.model.snapshot import PeerCopies, Snapshot
 from rrdns.model.zones import RRset
 
 
@@ -322,7 +322,7 @@ def test_a_secondary_hears_how_long_it_may_answer(
 
 
 def test_a_zone_that_is_held_back_is_not_transferred() -> None:
-    snapshot = replace(world(), is_held_back=lambda _snapshot, zone, _client: zone == APEX)
+    snapshot = replace(world(), peer_copies=PeerCopies(lambda _, zone, _client: zone == APEX))
     for request in (axfr(), ixfr(1)):
         found, messages = ask(snapshot, request)
         assert (rcode(messages), found.report.result) == ("SERVFAIL", "outdated")

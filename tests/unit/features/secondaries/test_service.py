@@ -8,6 +8,7 @@ from typing import Any
 
 import pytest
 from support.waiting import until
+from support.worlds.secondaries import CATALOG, ask, ixfr, listing, world
 from support.worlds.tables import CONFIGURATION, configure, snapshot_of
 
 from rrdns.features.secondaries.requests import Report
@@ -122,3 +123,25 @@ async def test_a_routine_query_does_not_undo_a_peers_later_failover(
         tracked.evidence.is_sampled = True
         secondaries._on_other(place, OURS, int(time.time()) + lead_seconds, was_notified)
     assert ("event=serial_stepped" in caplog.text) is is_overtaken
+
+
+@pytest.mark.parametrize(
+    ("peers", "sent", "kind"),
+    [
+        ("", None, "ixfr"),
+        ("", 8, "ixfr"),
+        ("", 7, "axfr"),
+        ("peers: {servers: [192.0.2.1]}", None, "axfr"),
+        ("peers: {servers: [192.0.2.1]}", 8, "ixfr"),
+    ],
+)
+async def test_a_catalog_from_another_primary_is_replaced_whole(peers, sent, kind) -> None:
+    publisher = Publisher(configure(CONFIGURATION + peers))
+    publisher.set_inputs(number=lambda snapshot, _: replace(snapshot, listing=listing()))
+    publisher.begin()
+    serials = ZoneSerials(publisher, Serials())
+    secondaries = Secondaries(publisher, serials)
+    if sent is not None:
+        secondaries._take(Report("axfr", "ok", CATALOG.name, sent), bytes((198, 51, 100, 54)), 0)
+    snapshot = replace(world(), peer_copies=serials.peer_copies)
+    assert ask(snapshot, ixfr(8, "catalog.example.com"))[0].report.kind == kind
