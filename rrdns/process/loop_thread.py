@@ -35,8 +35,9 @@ class EventLoopThread:
         This never suspends, so a cancellation cannot leave the thread half started.
         """
         loop = asyncio.new_event_loop()
-        # The main loop's task factory reports failed tasks: see `TaskWatch`.
+        # The main loop's hooks report failed tasks and timers: see `TaskWatch`.
         loop.set_task_factory(asyncio.get_running_loop().get_task_factory())
+        loop.set_exception_handler(asyncio.get_running_loop().get_exception_handler())
         loop.call_soon(self._spare.start)
         try:
             threading.Thread(target=_run, args=(loop,), name=self._name, daemon=True).start()

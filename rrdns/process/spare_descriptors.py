@@ -21,6 +21,8 @@ _POLL_SECONDS = 1.0
 _LOG_AGAIN_SECONDS = 60.0
 _NONE_LEFT = {errno.EMFILE, errno.ENFILE}
 
+_ExceptionHandler = Callable[[asyncio.AbstractEventLoop, dict[str, Any]], object]
+
 
 class SpareDescriptors:
     """Provides spare descriptors for the event loop that starts it.
@@ -34,15 +36,18 @@ class SpareDescriptors:
         self._timer: asyncio.TimerHandle | None = None
         self._shed_in_turn = False
         self._log_at = float("-inf")
+        self._previous_handler: _ExceptionHandler | None = None
 
     def start(self) -> None:
         """Reserve descriptors, and install an exception handler that detects a shortage."""
         self._reserve.hold()
-        asyncio.get_running_loop().set_exception_handler(self._on_exception)
+        loop = asyncio.get_running_loop()
+        self._previous_handler = loop.get_exception_handler()
+        loop.set_exception_handler(self._on_exception)
 
     def stop(self) -> None:
         """Release the reserve, and restore the loop's handling of errors."""
-        asyncio.get_running_loop().set_exception_handler(None)
+        asyncio.get_running_loop().set_exception_handler(self._previous_handler)
         if self._timer is not None:
             self._timer.cancel()
         self._reserve.let_go()
@@ -50,7 +55,10 @@ class SpareDescriptors:
     def _on_exception(self, loop: asyncio.AbstractEventLoop, context: dict[str, Any]) -> None:
         error = context.get("exception")
         if not isinstance(error, OSError) or error.errno not in _NONE_LEFT:
-            loop.default_exception_handler(context)
+            if self._previous_handler is None:
+                loop.default_exception_handler(context)
+            else:
+                self._previous_handler(loop, context)
             return
         # asyncio retries accept() several times per loop iteration: close connections once.
         if self._timer is None:

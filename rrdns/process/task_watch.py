@@ -1,8 +1,8 @@
-"""Notices every asyncio task and thread of the server that ends with an error that nobody handles.
+"""Notices every task, timer and thread of the server that ends with an error that nobody handles.
 
 asyncio reports such a task only when it is garbage collected, which never happens while its owner
 holds it. The hooks here see all tasks and threads, so the code that starts one need not do
-anything. `EventLoopThread` passes the hook on to its own loop.
+anything. `EventLoopThread` passes the hooks on to its own loop.
 """
 
 import asyncio
@@ -16,13 +16,16 @@ _log = logging.getLogger("rrdns")
 
 # The time that code which awaits a failed task has to retrieve the exception.
 _GRACE_SECONDS = 1.0
+_TASK_STOPPED = "the internal task {name} has stopped ({cause})"
+_TIMER_FAILED = "the internal timer {name} has failed ({cause})"
 
 
 class TaskWatch:
-    """Logs failed tasks and threads, and remembers them for the status. Thread-safe.
+    """Logs failed tasks, timers and threads, and remembers them for the status. Thread-safe.
 
     A task is forgotten when another of the same name starts, because its work then goes on. So a
     failed request counts only until the next one, and a failed endless loop until a restart.
+    A failed timer counts until a restart too, because it may not have scheduled its next run.
     """
 
     def __init__(self) -> None:
@@ -30,23 +33,23 @@ class TaskWatch:
 
     @contextmanager
     def installed(self) -> Iterator[None]:
-        """Watch all threads, and the tasks that the running event loop creates from now on."""
+        """Watch all threads, and the tasks and timers that the running event loop creates."""
         loop = asyncio.get_running_loop()
         factory, hook = loop.get_task_factory(), threading.excepthook
+        handler = loop.get_exception_handler()
         loop.set_task_factory(self._create_task)
+        loop.set_exception_handler(self._on_loop_error)
         threading.excepthook = self._on_thread_error
         try:
             yield
         finally:
             loop.set_task_factory(factory)
+            loop.set_exception_handler(handler)
             threading.excepthook = hook
 
     def troubles(self) -> list[str]:
-        """Return a line for each failed task or thread."""
-        return [
-            f"the internal task {name} has stopped ({cause}): see the log, and restart rrdns"
-            for name, cause in self._failed.copy().items()
-        ]
+        """Return a line for each failed task, timer or thread."""
+        return [f"{text}: see the log, and restart rrdns" for text in self._failed.copy().values()]
 
     def _create_task(
         self, loop: asyncio.AbstractEventLoop, work: Any, **options: Any
@@ -75,8 +78,17 @@ class TaskWatch:
     def _on_thread_error(self, ended: threading.ExceptHookArgs) -> None:
         self._note("thread" if ended.thread is None else ended.thread.name, ended.exc_value)
 
-    def _note(self, name: str, error: BaseException | None) -> None:
-        self._failed[name] = type(error).__name__
+    def _on_loop_error(self, loop: asyncio.AbstractEventLoop, context: dict[str, Any]) -> None:
+        handle = context.get("handle")
+        if isinstance(handle, asyncio.TimerHandle):
+            # A handle has no public accessor for its callback.
+            name = getattr(getattr(handle, "_callback", None), "__qualname__", "callback")
+            self._note(name, context.get("exception"), _TIMER_FAILED)
+        else:
+            loop.default_exception_handler(context)
+
+    def _note(self, name: str, error: BaseException | None, text: str = _TASK_STOPPED) -> None:
+        self._failed[name] = text.format(name=name, cause=type(error).__name__)
         _log.error('event=task_failed task="%s"', name, exc_info=error)
 
 

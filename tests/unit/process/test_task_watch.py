@@ -93,3 +93,33 @@ async def test_failed_task_of_a_running_server_is_in_its_status(stage, monkeypat
     stage.write("127.0.28.1", check="none")
     async with stage.running() as service:
         await until(lambda: stopped("sample", "TypeError") in service.view().troubles)
+
+
+def tick():
+    raise ValueError("odd")
+
+
+TIMER_FAILED = "the internal timer tick has failed (ValueError): see the log, and restart rrdns"
+
+
+async def test_failed_timer_of_a_running_server_is_in_its_status(stage, caplog):
+    stage.write("127.0.28.1", check="none")
+    async with stage.running() as service:
+        asyncio.get_running_loop().call_later(0, tick)
+        await until(lambda: TIMER_FAILED in service.view().troubles)
+    assert 'event=task_failed task="tick"' in caplog.text
+
+
+async def test_timer_of_another_event_loop_is_reported(watch):
+    thread = EventLoopThread("other", lambda _: None)
+    await thread.start()
+    thread.call(lambda: asyncio.get_running_loop().call_later(0, tick))
+    await until(watch.troubles)
+    await thread.stop()
+    assert watch.troubles() == [TIMER_FAILED]
+
+
+async def test_other_errors_of_the_event_loop_are_only_logged(watch, caplog):
+    asyncio.get_running_loop().call_soon(tick)
+    await until(lambda: "ValueError: odd" in caplog.text)
+    assert watch.troubles() == []
