@@ -27,6 +27,8 @@ _VERIFY_SECONDS = 0.5
 # A start or a reload waits this long for its copy, unless the files are many or large.
 _SAVE_SECONDS = 2.0
 _FEW_FILES = 200
+# `reload --accept` waits this long, whatever the number of files.
+_ACCEPT_SECONDS = 60.0
 
 
 class AcceptedConfiguration(Component):
@@ -69,6 +71,15 @@ class AcceptedConfiguration(Component):
         saver, is_few = self._saver, len(self._reloads.files) <= _FEW_FILES
         if saver is not None and is_few and saver.pause_seconds < _SAVE_SECONDS / 4:
             await saver.save_within(_SAVE_SECONDS)
+
+    async def save_now(self) -> None:
+        """Copy the active files without the usual pause, and wait for that.
+
+        Until an accepted loss is in the copy, a restart goes back to the previous configuration.
+        """
+        if self._saver is not None:
+            self._saver.skip_pause()
+            await self._saver.save_within(_ACCEPT_SECONDS)
 
     def _rewrite(self) -> None:
         self._kept = {}

@@ -275,7 +275,10 @@ class Service:
         With `accept`, it is activated even if it has lost too many zones or domains.
         """
         done = await self.reloads.reload(Accept(everything=accept))
-        await self._accepted.saved()
+        if accept:
+            await self._accepted.save_now()
+        else:
+            await self._accepted.saved()
         warnings = [*done.warnings, *(concern.text for concern in self._restart.status().concerns)]
         return replace(done, warnings=warnings, restart_needed=self._restart.keys)
 

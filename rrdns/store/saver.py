@@ -59,6 +59,7 @@ class Saver(Generic[T]):
         self._retry_seconds = _RETRY_SECONDS
         self._in_thread = run_in_thread
         self._changed = asyncio.Event()
+        self._skip_pause = asyncio.Event()
         self._is_dirty = False
         self._waiting: list[asyncio.Future[str | None]] = []
         # A thread that was stuck on the disk must not overwrite the result of a newer write.
@@ -75,6 +76,10 @@ class Saver(Generic[T]):
         """Mark the state as changed, so that it is written soon."""
         self._is_dirty = True
         self._changed.set()
+
+    def skip_pause(self) -> None:
+        """End the current pause between writes or, if there is none, leave out the next one."""
+        self._skip_pause.set()
 
     async def save(self) -> str | None:
         """Wait until the current state is written; return None, or the error message."""
@@ -104,7 +109,10 @@ class Saver(Generic[T]):
                 async with asyncio.timeout(seconds):
                     await self._changed.wait()
             await self._save()
-            await asyncio.sleep(self.pause_seconds)
+            with suppress(TimeoutError):
+                async with asyncio.timeout(self.pause_seconds):
+                    await self._skip_pause.wait()
+            self._skip_pause.clear()
 
     async def _save(self) -> None:
         self._changed.clear()

@@ -197,19 +197,33 @@ def test_the_state_directory_of_a_broken_file(tmp_path: Path, written: str) -> N
     assert list(_state_directories(path)) == [Path("/var/lib/mail wall#1")]
 
 
+def _write_names(stage: Stage, state: Path, word: str) -> None:
+    stage.write("127.0.4.1", check="none", domains=", ".join(names(30, word)))
+    text = stage.path.read_text()
+    stage.path.write_text(text.replace("state_directory: null", f"state_directory: {state}"))
+
+
 async def test_an_edit_right_after_a_start_or_a_reload_is_still_compared(stage: Stage) -> None:
     state = stage.path.parent / "state"
     state.mkdir()
-
-    def write(word: str) -> None:
-        stage.write("127.0.4.1", check="none", domains=", ".join(names(30, word)))
-        text = stage.path.read_text()
-        stage.path.write_text(text.replace("state_directory: null", f"state_directory: {state}"))
-
-    write("first")
+    _write_names(stage, state, "first")
     async with stage.running(state_directory=str(state)) as service:
-        write("second")
+        _write_names(stage, state, "second")
         assert "first0.test." in _domains(load_or_recall(str(stage.path)))
         assert not (await service.reload(accept=True)).refused
-        write("third")
+        _write_names(stage, state, "third")
         assert "second0.test." in _domains(load_or_recall(str(stage.path)))
+
+
+async def test_a_restart_right_after_an_accepted_loss_does_not_undo_it(
+    stage: Stage, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    # As with very many zone files, the next regular copy is minutes away.
+    monkeypatch.setattr("rrdns.service.accepted._FILES_PER_SECOND", 0.001)
+    state = stage.path.parent / "state"
+    state.mkdir()
+    _write_names(stage, state, "first")
+    async with stage.running(state_directory=str(state)) as service:
+        _write_names(stage, state, "second")
+        assert not (await service.reload(accept=True)).refused
+    assert "second0.test." in _domains(load_or_recall(str(stage.path)))
