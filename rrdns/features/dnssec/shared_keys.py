@@ -15,6 +15,7 @@ from rrdns.features.dnssec.rollover import PROPAGATION_SECONDS, first_timing, ou
 from rrdns.features.dnssec.zones import Holder, contents_of, owner_of
 from rrdns.model.names import Name
 from rrdns.model.settings import Config
+from rrdns.model.zone_map import own_zones
 
 Keys = tuple[Key, ...]
 
@@ -113,7 +114,8 @@ def new_key_seconds(config: Config, holder: Holder) -> int:
         seconds = outdated_seconds(contents_of(config, each))
         return seconds if profile_of(config, each) is None else min(seconds, _MAX_HOSTED_SECONDS)
 
-    zones = config.zones if isinstance(holder, str) else ()
+    # Packed zones are never signed, and unpacking thousands of them would stall the server.
+    zones = own_zones(config.zones) if isinstance(holder, str) else ()
     return max(map(of, [holder, *(apex for apex in zones if profile_of(config, apex) == holder)]))
 
 
