@@ -9,6 +9,8 @@ from simulation.world import Event, World
 
 _START, _RESTART = Event.of("rebuild"), Event.of("restart@ns1")
 _RESTART_SECONDS = 60.0
+# Only against hangs: `at_length` computes for minutes on a slow machine that other tests share.
+LONG_TIMEOUT_SECONDS = 1500
 _ENDINGS = ("end-", "undrain", "restart", "reset", "repair")
 
 

@@ -4,7 +4,7 @@ import pytest
 from support.stages.scheduler import VIRTUAL_TIME
 
 from simulation.network import Network
-from simulation.search import Search
+from simulation.search import LONG_TIMEOUT_SECONDS, Search
 from simulation.setups import LARGE
 
 
@@ -14,6 +14,7 @@ def anyio_backend():
 
 
 @pytest.mark.slow
+@pytest.mark.timeout(LONG_TIMEOUT_SECONDS)
 @pytest.mark.parametrize("setup", LARGE)
 async def test_every_two_events_and_longer_sequences(setup):
     with Network().plugged_in() as network:

@@ -15,7 +15,7 @@ from simulation import name_servers
 from simulation.lookalikes import LOOKALIKES
 from simulation.network import Network
 from simulation.scheduled import through_the_scheduler
-from simulation.search import Search, random_sequence
+from simulation.search import LONG_TIMEOUT_SECONDS, Search, random_sequence
 from simulation.setups import LARGE, SEARCHED
 
 # situation -> the setup and its events, and the nodes whose IPv4 addresses are returned in the end
@@ -218,6 +218,7 @@ async def test_every_single_event(network, setup):
 
 
 @pytest.mark.slow
+@pytest.mark.timeout(LONG_TIMEOUT_SECONDS)
 @pytest.mark.parametrize("setup", [name for name in SEARCHED if name not in LARGE])
 @in_virtual_time
 async def test_every_two_events_and_longer_sequences(network, setup):
