@@ -67,7 +67,9 @@ def _started(directory: Path, *arguments: str) -> Iterator[subprocess.Popen[str]
 
 
 @pytest.fixture
-def demo(tmp_path: Path) -> Iterator[Demo]:
+def demo(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Demo]:
+    # The test's name would push the control socket's path beyond the limit of 107 bytes.
+    tmp_path = tmp_path_factory.mktemp("demo")
     with _started(tmp_path, "--port", "0", "--http-port", "0", "--smtp-port", "0") as process:
         assert process.stdout is not None
         advice = ""
