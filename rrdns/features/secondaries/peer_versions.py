@@ -13,7 +13,8 @@ from typing import Final
 from rrdns.features.acme.updates import LABEL as CHALLENGE_LABEL
 from rrdns.features.dnssec.model import Signed
 from rrdns.features.secondaries.model import Version
-from rrdns.model.names import Name, from_text
+from rrdns.model.names import ROOT, Name, from_text
+from rrdns.model.rrtypes import DNSKEY
 from rrdns.model.snapshot import Snapshot
 from rrdns.model.zone_map import own_zones
 from rrdns.model.zones import Contents
@@ -55,7 +56,9 @@ def version_of(snapshot: Snapshot, name: Name) -> Version | None:
 def _with_keys(contents: Contents, edition: int, signed: Signed | None) -> Version:
     """Return a version in which a key rollover counts as a change of the records."""
     key_time = 0 if signed is None else signed.signer.newest_key_time()
-    both = _hashed(_records_digest(contents), key_time)
+    # The times stay out of the digest: a key that was imported on each server has different ones.
+    keys = () if signed is None else signed.signer.keys(ROOT)[DNSKEY].rdatas
+    both = _hashed(_records_digest(contents), sorted(keys))
     return Version(contents.soa.serial, 0, both, max(edition, key_time) % 2**32)
 
 

@@ -4,10 +4,11 @@ from dataclasses import replace
 
 import dns.message
 from support.worlds.secondaries import APEX, OTHER, ask, world
-from support.worlds.signing import USED, signed
+from support.worlds.signing import NOW, USED, WINDOWS, make_key, signed, world_of
 from support.worlds.tables import CONFIGURATION, configure, snapshot_of
 
 from rrdns.features.acme.updates import with_texts
+from rrdns.features.dnssec.zones import sign_all
 from rrdns.features.secondaries.model import Version
 from rrdns.features.secondaries.peer_versions import VERSION_TYPE, read_version, version_of
 from rrdns.model.names import from_text
@@ -65,3 +66,13 @@ def test_a_new_key_makes_a_later_version() -> None:
     for name in (APEX, from_text("default.profile")):
         assert version_of(old, name).digest != version_of(rolled, name).digest
         assert (version_of(old, name).edition, version_of(rolled, name).edition) == (now - 60, now)
+
+
+def test_one_key_imported_at_different_times_gives_one_digest() -> None:
+    def digest(imported_at: int) -> bytes:
+        snapshot = snapshot_of()
+        key = replace(make_key(APEX), timing=replace(USED, activate=imported_at))
+        zones = sign_all(world_of(snapshot), {APEX: (key,)}, WINDOWS, NOW)
+        return version_of(replace(snapshot, signed=zones), APEX).digest
+
+    assert digest(NOW - 60) == digest(NOW)
