@@ -90,9 +90,12 @@ async def test_a_rollover_follows_the_parents_ds(world: SigningStage) -> None:
     await until(lambda: rolling.describe()[0]["state"] == "old key")
     world.now += 3610
     await until(lambda: rolling.describe()[0]["state"] == "signed")
-    assert not next(
-        key for key in world.signing.current.keys[ZONE] if key.tag == old.tag
-    ).is_active(int(world.now))
+
+    def old_key_is_retired() -> bool:
+        (key,) = (key for key in world.signing.current.keys[ZONE] if key.tag == old.tag)
+        return not key.is_active(int(world.now))
+
+    await until(old_key_is_retired)
     # Now withdraw DNSSEC, so that the zone becomes unsigned.
     assert (await rolling.withdraw("example.com"))["state"] == "withdrawing"
     Parent.ds = []
