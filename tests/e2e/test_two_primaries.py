@@ -8,6 +8,9 @@ from collections.abc import Iterator
 from contextlib import ExitStack
 from pathlib import Path
 
+import dns.message
+import dns.query
+import dns.rcode
 import pytest
 from support.machines.ports import free_port
 from support.machines.processes import Background
@@ -83,6 +86,7 @@ class Server:
     def sign(self) -> None:
         config = json.loads(self.path.read_text())
         config["profiles"]["default"]["dnssec"] = True
+        config["zones"]["example.com"]["dnssec"] = True
         self.path.write_text(json.dumps(config))
 
     def start(self) -> None:
@@ -252,6 +256,20 @@ def test_a_new_server_keeps_its_old_signed_zone_to_itself(lab) -> None:
     second.start()
     second.wait_for_status("rrdns domain accept shop.test")
     assert place.ask("www.shop.test", "A") == {"192.0.2.2"}
+
+
+@pytest.mark.parametrize("kind", ["bind"])
+def test_a_new_server_without_the_keys_does_not_unsign_a_zone(lab) -> None:
+    first, second, place = lab
+    first.stop()
+    first.sign()
+    first.start()
+    wait_until(lambda: place.ask("example.com", "DNSKEY"), 120, "the signed zone")
+    second.sign()
+    second.start()
+    query = dns.message.make_query("mx1.example.com", "A")
+    assert dns.query.tcp(query, SECOND, 60, place.primary_port).rcode() == dns.rcode.SERVFAIL
+    assert place.ask("example.com", "DNSKEY")
 
 
 @pytest.mark.parametrize("kind", ["bind", "knot", "nsd"])

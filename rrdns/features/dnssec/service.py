@@ -195,6 +195,9 @@ class Signing(Component):
 
     def adopt(self, config: Config) -> None:
         """Use the signatures that were prepared for this configuration."""
+        if self._config is None:
+            # Domain lists load before `start`, and nothing has been served yet.
+            return
         if self._prepared is not None and self._prepared[0] is config:
             before, problems = self._signers(), self.current.troubles
             self.current = self._prepared[1]
