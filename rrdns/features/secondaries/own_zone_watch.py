@@ -163,7 +163,7 @@ class OwnZoneWatch:
             if now - since < GRACE_SECONDS:
                 copies[place] = replace(known, unconfirmed_since=since)
             else:
-                # Nobody else may be left to send it health changes and new signatures.
+                # The peer may be gone, and the secondary needs health changes and new signatures.
                 self._republish(zone)
         if copies:
             self._copies[zone] = copies
@@ -181,7 +181,8 @@ class OwnZoneWatch:
             return None
         is_later = is_newer(others[peer].edition, ours.edition)
         if not is_later:
-            # Our higher serial will replace it, and an equal one may stand for our own records.
+            # A copy with a lower serial is about to be replaced, and one with an equal serial may
+            # be our own. So report only a higher one.
             is_ahead = is_newer(serial, ours.serial)
             return _Copy(peer, is_later, ours.digest, {}) if is_ahead else None
         addresses = await _addresses(place, self._publisher.table.snapshot, zone)
