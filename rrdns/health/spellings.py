@@ -7,6 +7,8 @@ process has cached it.
 
 Some working nodes refuse a fresh spelling, or verify each one with a callout. So a node gets one
 trial, and fresh spellings in every check only if it accepts that one as quickly as the usual one.
+A slow database looks like such a callout. So later slowness ends the fresh spellings only if they
+vary the recipient, whose callout may reach a customer's server.
 
 Times are arguments, in seconds of one monotonic clock.
 """
@@ -15,10 +17,11 @@ import re
 from string import ascii_letters
 from typing import Final
 
-from rrdns.model.targets import Envelope, ProbeResult, Reason, Spellings
+from rrdns.model.targets import Envelope, PauseCause, ProbeResult, Reason, Spellings
 
 # With fewer letters in the sender's domain, spellings would repeat too soon.
 _ENOUGH_LETTERS: Final = 10
+_ALL_BITS: Final = -1
 # Postfix's address verification delays the reply by 3 s.
 _VERIFICATION_SECONDS: Final = 0.8
 # The first pause outlasts fail2ban's ten minutes.
@@ -49,6 +52,10 @@ def respelled(envelope: Envelope, bits: int) -> Envelope:
     if letters >= _ENOUGH_LETTERS:
         return envelope._replace(sender=sender)
     return Envelope(sender, _swapped(envelope.recipient, bits >> letters)[0])
+
+
+def _varies_recipient(envelope: Envelope) -> bool:
+    return respelled(envelope, _ALL_BITS).recipient != envelope.recipient
 
 
 def _swapped(address: str, bits: int) -> tuple[str, int]:
@@ -125,17 +132,35 @@ def is_trial_due(known: Spellings, usual: ProbeResult, timeout_seconds: float, n
     return is_envelope_accepted(usual) and envelope_seconds(usual) <= limit_seconds
 
 
+def is_quick(known: Spellings, reply: ProbeResult) -> bool:
+    """Return whether a fresh spelling has passed too quickly for a callout."""
+    return envelope_seconds(reply) <= known.usual_seconds + _VERIFICATION_SECONDS
+
+
 def after_acceptance(known: Spellings, reply: ProbeResult) -> Spellings:
-    """Return what is known after a fresh spelling has passed; a slow one calls for a new trial."""
-    is_quick = envelope_seconds(reply) <= known.usual_seconds + _VERIFICATION_SECONDS
-    return known._replace(is_accepted=is_quick)
+    """Return what is known after a fresh spelling has passed."""
+    if known.is_accepted and not _varies_recipient(known.envelope):
+        return known
+    return known._replace(is_accepted=is_quick(known, reply))
 
 
-def paused(known: Spellings, now: float) -> Spellings:
+def after_failed_trial(known: Spellings, reply: ProbeResult, now: float) -> Spellings:
+    """Return what is known after a trial that was slow or refused."""
+    if not reply.ok and reply.reason is not Reason.TIMEOUT:
+        return paused(known, PauseCause.REFUSED, now)
+    if not _varies_recipient(known.envelope):
+        # The pauses do not grow, because the cause may be a database that is often slow.
+        known = known._replace(pauses=0)
+    return paused(known, PauseCause.SLOW, now)
+
+
+def paused(known: Spellings, cause: PauseCause, now: float) -> Spellings:
     """Return what is known after a fresh spelling was refused, slow, or one request too many.
 
     The cause may pass, so there is another trial, later each time.
     """
     pauses = known.pauses if now - known.paused_until < _PAUSES_SECONDS[-1] else 0
     seconds = _PAUSES_SECONDS[min(pauses, len(_PAUSES_SECONDS) - 1)]
-    return known._replace(is_accepted=False, pauses=pauses + 1, paused_until=now + seconds)
+    return known._replace(
+        is_accepted=False, pauses=pauses + 1, paused_until=now + seconds, pause_cause=cause
+    )

@@ -329,6 +329,14 @@ class Envelope(NamedTuple):
     recipient: str
 
 
+class PauseCause(StrEnum):
+    """Why a check stopped sending fresh spellings to a target."""
+
+    SLOW = "slow"
+    REFUSED = "refused"
+    RATE_LIMITED = "rate_limited"
+
+
 class Spellings(NamedTuple):
     """How a target treats fresh spellings of one check's `envelope`; see `health/spellings.py`.
 
@@ -336,6 +344,7 @@ class Spellings(NamedTuple):
       `usual_seconds`.
     - `usual_bits` selects the usual spelling; 0 is the configured one.
     - It gets no trial before `paused_until` (monotonic seconds). `pauses` counts the recent pauses.
+    - `pause_cause` is for the log, and is not saved.
     """
 
     envelope: Envelope
@@ -344,6 +353,7 @@ class Spellings(NamedTuple):
     usual_bits: int = 0
     pauses: int = 0
     paused_until: float = float("-inf")
+    pause_cause: PauseCause | None = None
 
 
 @dataclass(frozen=True, slots=True)

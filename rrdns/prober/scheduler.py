@@ -55,7 +55,7 @@ from rrdns.prober.helo_name import HeloName
 from rrdns.prober.pacer import Pacer, Run
 from rrdns.prober.probe import Prober
 from rrdns.prober.spelling_check import check_recipient
-from rrdns.prober.state_log import log_changes, log_tlsa, log_warnings
+from rrdns.prober.state_log import log_changes, log_spelling_pause, log_tlsa, log_warnings
 from rrdns.prober.transaction_check import check_transaction
 
 logger = logging.getLogger("rrdns.health")
@@ -419,6 +419,7 @@ class Scheduler:
             logger.debug("event=probe %s%s %s", watched.words, _kind(kind), describe_result(result))
         if kind is not CheckKind.FAST and result.reason.is_failure:
             self.failures[run.key, result.reason] += 1
+        log_spelling_pause(watched, kind, result, self._clock())
         state = step(watched.state, kind, result, self._clock(), watched.target.settings)
         self._enter(watched, state)
         log_warnings(watched)

@@ -15,7 +15,15 @@ from typing import Final, Protocol
 from rrdns.health import spellings
 from rrdns.health.fleet import Fleet
 from rrdns.health.state import TargetState
-from rrdns.model.targets import CheckKind, Envelope, ProbeResult, Reason, Spellings, Target
+from rrdns.model.targets import (
+    CheckKind,
+    Envelope,
+    PauseCause,
+    ProbeResult,
+    Reason,
+    Spellings,
+    Target,
+)
 from rrdns.prober.probe import Prober, Transcript, TranscriptLine
 from rrdns.smtp.transaction import split_replies
 
@@ -63,8 +71,8 @@ class Speller:
         if not reply.ok:
             return await self._after_fresh_failed(reply, ask)
         self.known = spellings.after_acceptance(self.known, reply)
-        if not self.known.is_accepted:
-            # The node has verified this spelling now, and has cached no failure for it.
+        if not spellings.is_quick(self.known, reply):
+            # The node may have verified this spelling now, and has cached no failure for it.
             self.known = self.known._replace(usual_bits=self._bits)
         return reply
 
@@ -75,7 +83,7 @@ class Speller:
         reply = await self._submit_after_fresh(submit)
         if reply.reason is Reason.RATE_LIMITED:
             self.has_exceeded_limit = True
-            self.known = spellings.paused(self.known, _now())
+            self.known = spellings.paused(self.known, PauseCause.RATE_LIMITED, _now())
         elif self._has_fresh_passed and spellings.may_be_cached(reply):
             self.known = self.known._replace(usual_bits=self._bits)
             return self._as_configured(await submit(self._fresh))
@@ -101,7 +109,7 @@ class Speller:
         elif spellings.counts(reply, self._fresh, self.known, usual.text or ""):
             return reply
         if not self.known.is_accepted and reply.phase != "connect":
-            self.known = spellings.paused(self.known, _now())
+            self.known = spellings.after_failed_trial(self.known, reply, _now())
         return None
 
     @property
@@ -145,12 +153,19 @@ class Speller:
         return reply
 
     async def _fall_back(self, send: Ask) -> ProbeResult:
-        """Let the configured spelling decide, for the rest of this check and until a new trial."""
+        """Let the usual spelling decide, for the rest of this check and until a new trial.
+
+        A node whose callouts fail accepts only a spelling that it has verified before, and a node
+        that minds letter case accepts only the configured one.
+        """
         self._is_fresh_first = self._has_fresh_passed = False
-        self.known = self.known._replace(is_accepted=False, usual_bits=0)
-        reply = await send(self.known.envelope)
+        self.known = self.known._replace(is_accepted=False)
+        reply = self._as_configured(await send(self._usual))
+        if self.known.usual_bits and spellings.is_envelope_refused(reply):
+            self.known = self.known._replace(usual_bits=0)
+            reply = await send(self.known.envelope)
         if spellings.is_envelope_accepted(reply):
-            self.known = spellings.paused(self.known, _now())
+            self.known = spellings.paused(self.known, PauseCause.REFUSED, _now())
         return reply
 
     def _as_configured(self, reply: ProbeResult) -> ProbeResult:

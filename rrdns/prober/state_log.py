@@ -6,7 +6,7 @@ import logging
 from rrdns.health.events import change_events
 from rrdns.health.state import TargetState
 from rrdns.health.watched import WatchedTarget
-from rrdns.model.targets import ProbeResult, Verdict
+from rrdns.model.targets import CheckKind, ProbeResult, Verdict
 
 logger = logging.getLogger("rrdns.health")
 
@@ -28,6 +28,16 @@ def log_warnings(watched: WatchedTarget) -> None:
     for kind, caution in watched.warned - texts.keys():
         logger.info("event=check_warning_over %s kind=%s warning=%s", watched.words, kind, caution)
     watched.warned = set(texts)
+
+
+def log_spelling_pause(
+    watched: WatchedTarget, kind: CheckKind, result: ProbeResult, now: float
+) -> None:
+    """Log that a result, which the target's state lacks so far, pauses the fresh spellings."""
+    old, new = watched.state.checks[kind].spellings, result.spellings
+    if new and new.pause_cause and (old is None or new.paused_until != old.paused_until):
+        words = f"kind={kind} cause={new.pause_cause} seconds={new.paused_until - now:.0f}"
+        logger.info("event=spellings_paused %s %s", watched.words, words)
 
 
 def log_tlsa(watched: WatchedTarget, result: ProbeResult) -> None:

@@ -4,6 +4,7 @@ import json
 import smtplib
 import socketserver
 import threading
+import time
 from contextlib import ExitStack, contextmanager
 
 import pytest
@@ -15,6 +16,7 @@ from support.waiting import DEADLINE_SECONDS, wait_until
 
 SENDER, RECIPIENT = "rrdns@monitor.example.com", "probe@check.example.com"
 PROCESSES = 10
+SLOW_LOOKUP_SECONDS = 0.9
 FOUND, DEAD, LOST = "OK yes", "TEMP the database is down", "NOTFOUND "
 SETTINGS = """\
 relay_domains = socketmap:inet:127.0.0.1:{port}:domains
@@ -35,6 +37,9 @@ class Lookups(socketserver.StreamRequestHandler):
         while length := b"".join(iter(lambda: self.rfile.read(1).strip(b":"), b"")):
             request = self.rfile.read(int(length) + 1)
             is_known = request == b"domains check.example.com,"
+            if is_known and self.server.slow_lookups:
+                time.sleep(SLOW_LOOKUP_SECONDS)
+                self.server.slow_lookups -= 1
             reply = self.server.reply if is_known or self.server.reply == DEAD else LOST
             self.wfile.write(f"{len(reply)}:{reply},".encode())
 
@@ -43,6 +48,7 @@ class Lookups(socketserver.StreamRequestHandler):
 def database():
     with socketserver.ThreadingTCPServer(("127.0.0.1", 0), Lookups) as server:
         server.daemon_threads, server.block_on_close, server.reply = True, False, FOUND
+        server.slow_lookups = 0
         threading.Thread(target=server.serve_forever, args=(0.05,), daemon=True).start()
         try:
             yield server
@@ -66,7 +72,7 @@ def replies(port, sender, processes):
         }
 
 
-def outage(directory, health, sender, fault, *, out_seconds, back_seconds):
+def outage(directory, health, sender, fault, *, out_seconds, back_seconds, slow_lookups=0):
     path, http = directory / "rrdns.yaml", free_port()
 
     def state():
@@ -88,6 +94,8 @@ def outage(directory, health, sender, fault, *, out_seconds, back_seconds):
         path.write_text(text)
         with serving(path):
             wait_until(lambda: state() == ("up", True), DEADLINE_SECONDS, "the node passes")
+            table.slow_lookups = slow_lookups
+            wait_until(lambda: not table.slow_lookups, DEADLINE_SECONDS, "the slow spell ends")
             table.reply = fault
             wait_until(
                 lambda: state()[0] == "down", out_seconds, "the node is removed", pause_seconds=0.2
@@ -114,6 +122,12 @@ def outage(directory, health, sender, fault, *, out_seconds, back_seconds):
 def test_the_checks_follow_the_database(tmp_path, health, sender, fault):
     limits = {"out_seconds": DEADLINE_SECONDS, "back_seconds": DEADLINE_SECONDS}
     outage(tmp_path, f"{QUICK}, {health}", sender, fault, **limits)
+
+
+def test_a_lost_table_is_found_after_a_slow_database(tmp_path):
+    health = f"{QUICK}, transaction: {{interval: 200ms, {TRANSACTION}, samples: [gtube]}}"
+    limits = {"out_seconds": DEADLINE_SECONDS, "back_seconds": DEADLINE_SECONDS}
+    outage(tmp_path, health, SENDER, LOST, **limits, slow_lookups=6)
 
 
 @pytest.mark.slow

@@ -3,7 +3,7 @@
 import pytest
 
 from rrdns.health import spellings
-from rrdns.model.targets import Envelope, ProbeResult, Reason, Spellings
+from rrdns.model.targets import Envelope, PauseCause, ProbeResult, Reason, Spellings
 
 ENVELOPE = Envelope("Check@monitor.example.com", "probe@check.example.com")
 UNTRIED = Spellings(ENVELOPE)
@@ -86,15 +86,46 @@ def test_a_trial_is_not_for_exim_or_a_node_in_trouble(usual, expected):
 
 def test_a_slow_acceptance_is_measured_against_the_usual_spelling():
     slow = ProbeResult(Reason.OK, seconds={"rcpt": 3.0})
-    assert not spellings.after_acceptance(ACCEPTED, slow).is_accepted
+    assert not spellings.after_acceptance(UNTRIED, slow).is_accepted
     assert spellings.after_acceptance(UNTRIED._replace(usual_seconds=2.5), slow).is_accepted
+
+
+@pytest.mark.parametrize(
+    ("envelope", "stays_accepted"),
+    [
+        (ENVELOPE, True),
+        (Envelope("a@b.test", ""), True),
+        (ENVELOPE._replace(sender="a@b.test"), False),
+        (ENVELOPE._replace(sender=""), False),
+    ],
+)
+def test_slowness_withdraws_an_acceptance_only_if_the_recipient_varies(envelope, stays_accepted):
+    known = spellings.after_acceptance(
+        Spellings(envelope, is_accepted=True), ProbeResult(Reason.OK, seconds={"rcpt": 3.0})
+    )
+    assert known.is_accepted is stays_accepted
+
+
+@pytest.mark.parametrize(
+    ("sender", "reply", "cause", "seconds"),
+    [
+        (ENVELOPE.sender, ProbeResult(Reason.OK), PauseCause.SLOW, 660),
+        (ENVELOPE.sender, refusal(None, None, Reason.TIMEOUT), PauseCause.SLOW, 660),
+        (ENVELOPE.sender, refusal("No"), PauseCause.REFUSED, 86400),
+        ("", ProbeResult(Reason.OK), PauseCause.SLOW, 86400),
+    ],
+)
+def test_the_pause_after_a_third_failed_trial(sender, reply, cause, seconds):
+    known = Spellings(ENVELOPE._replace(sender=sender), pauses=2, paused_until=0.0)
+    known = spellings.after_failed_trial(known, reply, 0.0)
+    assert (known.pause_cause, known.paused_until) == (cause, seconds)
 
 
 def test_pauses_grow_to_a_day_and_start_over_after_a_day_without_one():
     known, now, pauses, passed = ACCEPTED, 0.0, [], ProbeResult(Reason.OK)
     for quiet_seconds in (0, 0, 0, 0, 86400):
         now += quiet_seconds
-        known = spellings.paused(known, now)
+        known = spellings.paused(known, PauseCause.REFUSED, now)
         assert not spellings.is_trial_due(known, passed, 15.0, now)
         pauses.append(known.paused_until - now)
         now = known.paused_until

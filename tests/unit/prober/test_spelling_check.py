@@ -33,6 +33,7 @@ CHECKS = {
     "rcpt": replace(PATIENT, check=Check.RCPT, recipient=RECIPIENT, rise=2),
 }
 each_check = pytest.mark.parametrize("name", CHECKS)
+each_check_that_varies_the_sender = pytest.mark.parametrize("name", ["samples", "no samples"])
 
 
 @pytest.fixture(autouse=True)
@@ -50,6 +51,7 @@ class Node:
     # The reply to a session's second MAIL FROM, or to RSET.
     second: str | None = None
     rset: str = "250 Ok"
+    # How long a pair takes that is not cached: a callout, or a slow database.
     verification_seconds: float = 0.0
     delay_seconds: float = 0.0
     cache: dict = field(default_factory=dict)
@@ -235,14 +237,64 @@ async def test_a_fault_that_outlasts_the_cache_ends_with_its_repair(name, fault)
 
 
 @each_check
-@pytest.mark.parametrize(("checks_before", "most_spellings"), [(0, 2), (1, 4)])
-async def test_address_verification_is_not_repeated(name, checks_before, most_spellings):
+async def test_a_node_that_verifies_from_the_start_gets_one_fresh_spelling(name):
+    node = Node(verification_seconds=0.02)
+    async with checked(node, name) as checker:
+        assert await checker.run(5) is Verdict.UP
+    assert len(set(node.envelopes)) == 2
+
+
+@pytest.mark.parametrize("name", ["null sender", "rcpt"])
+async def test_a_later_verification_of_recipients_is_not_repeated(name):
     node = Node()
     async with checked(node, name) as checker:
-        await checker.run(checks_before)
+        await checker.run()
         node.verification_seconds = 0.02
         assert await checker.run(5) is Verdict.UP
-    assert len(set(node.envelopes)) == most_spellings
+    assert len(set(node.envelopes)) == 4
+
+
+@each_check_that_varies_the_sender
+async def test_a_lost_table_is_found_after_a_slow_database(name):
+    node = Node()
+    async with checked(node, name) as checker:
+        await checker.run()
+        node.verification_seconds = 0.02
+        assert await checker.run(3) is Verdict.UP
+        node.verification_seconds, node.table = 0.0, LOST
+        assert await checker.run(2) is Verdict.DOWN
+
+
+@each_check_that_varies_the_sender
+async def test_a_slow_trial_is_repeated_every_eleven_minutes(name):
+    node = Node(verification_seconds=0.02)
+    async with checked(node, name) as checker:
+        for trials in range(1, 4):
+            for seconds in (630, 31):
+                await checker.run(2)
+                assert len(set(node.envelopes)) == 1 + trials
+                await fast_forward(seconds)
+
+
+@each_check_that_varies_the_sender
+@pytest.mark.parametrize(
+    "change",
+    [
+        {"table": "450 4.1.7 <{}>: Sender address rejected: unverified"},
+        {"strict": "550 No"},
+    ],
+    ids=["its callouts fail", "it minds letter case"],
+)
+async def test_a_node_that_has_begun_to_verify_senders_passes_after_another_change(name, change):
+    node = Node()
+    async with checked(node, name) as checker:
+        await checker.run()
+        node.verification_seconds, node.cache = 0.02, {}
+        await checker.run(3)
+        vars(node).update(change)
+        for _ in range(3):
+            await checker.run()
+            assert checker.result.ok
 
 
 async def test_a_node_that_is_always_slow_gets_fresh_spellings():
