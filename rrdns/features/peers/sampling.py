@@ -21,7 +21,7 @@ def some_domains(domains: DomainMap, random_samples: Iterable[float]) -> Iterato
     newer = newer_domains(domains)
     for random_sample in random_samples:
         yield from some_names(newer, (random_sample,))
-        place = int(random_sample * mask)
+        place = int(random_sample * len(slots))
         if blob:
             while not slots[place]:
                 place = (place + 1) & mask
@@ -34,5 +34,6 @@ def some_domains(domains: DomainMap, random_samples: Iterable[float]) -> Iterato
 def some_names(names: Shards[Value], random_samples: Iterable[float]) -> Iterator[Name]:
     """Yield up to one name per random number (0 to 1)."""
     for random_sample in random_samples:
-        part = names.parts[int(random_sample * names.mask)]
-        yield from list(part)[int(random_sample * 997) % len(part) :][:1] if part else ()
+        number, fraction = divmod(random_sample * len(names.parts), 1)
+        if part := names.parts[int(number)]:
+            yield list(part)[int(fraction * len(part))]

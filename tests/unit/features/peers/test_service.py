@@ -42,6 +42,8 @@ async def test_a_drain_and_a_forgotten_reload_are_reported(
     # Only an override or a reload starts another comparison.
     monkeypatch.setattr(others, "_AGAIN_SECONDS", 3600)
     monkeypatch.setattr(others, "_ROUND_SECONDS", 3600)
+    # A random sample can miss one of two changed domains, which only a later round would find.
+    monkeypatch.setattr(others, "_random_samples", lambda: [0.25, 0.75])
     stage.write(ONE, TWO, check="none")
     async with answering(make_snapshot(load(stage.path).config, {})) as other:
         _name(stage.path, other.endpoint)
