@@ -163,7 +163,7 @@ def step(
     at = state.suspicion.since if state.suspicion and kind is CheckKind.TRANSACTION else now
     check = after_result(state.checks[kind], result, at, rules(kind, settings))
     before, checks = state, {**state.checks, kind: check}
-    state = replace(state, checks=checks, memory=result.memory or state.memory)
+    state = replace(state, checks=checks, memory=result.memory or _remembered(state.memory, result))
     if kind is CheckKind.FAST and before.fast.verdict is Verdict.DOWN and check.successes:
         state = _recovering(state, before.fast, now, settings)
     elif kind is CheckKind.TRANSACTION:
@@ -192,6 +192,12 @@ def suspected(state: TargetState, result: ProbeResult, now: float) -> TargetStat
     assert failure is not None  # noqa: S101 - any other result goes to `step`
     memory = failure.memory or state.memory
     return replace(state, suspicion=Suspicion(result, failure, now), memory=memory)
+
+
+def _remembered(memory: Memory, result: ProbeResult) -> Memory:
+    """Return the memory after a result that brings none: that of a check without a message."""
+    has_recipient = result.spellings is not None and result.spellings.envelope.recipient
+    return memory._replace(recipient=True) if result.ok and has_recipient else memory
 
 
 def _recovering(

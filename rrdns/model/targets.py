@@ -299,6 +299,7 @@ class Memory(NamedTuple):
       those that it took last time.
     - `control` is True once it has accepted the control message, False if it has only refused it.
     - `null_sender` and `postmaster` are True once it has accepted these in the default check.
+    - `recipient` is True once it has accepted a configured recipient in a check without messages.
     - The other fields hold its latest reply if that refused the postmaster, the end of the pause,
       and the times of the recent refusals (monotonic seconds).
     """
@@ -308,14 +309,15 @@ class Memory(NamedTuple):
     control: bool | None = None
     null_sender: bool = False
     postmaster: bool = False
+    recipient: bool = False
     postmaster_refusal: "ProbeResult | None" = None
     postmaster_paused_until: float = float("-inf")
     postmaster_refused_at: tuple[float, ...] = ()
 
     @property
     def accepted_before(self) -> list[str]:
-        """Which of "control" and "postmaster" the target has accepted."""
-        return [name for name in (CONTROL, "postmaster") if getattr(self, name)]
+        """Which of "control", "postmaster" and "recipient" the target has accepted."""
+        return [name for name in (CONTROL, "postmaster", "recipient") if getattr(self, name)]
 
     def unpaused(self) -> "Memory":
         """Return the memory of a target that is asked for the postmaster at its next check."""

@@ -96,9 +96,10 @@ def _without_working_nodes(entries: Sequence[NodeEntry], returned: Sequence[Node
 def is_envelope_unknown(entries: Sequence[NodeEntry]) -> bool:
     """Return whether the nodes may be down only because they do not know the checks' addresses.
 
-    Then none works or has ever accepted a test message, and one in DNS refuses the addresses.
+    Then none works or has ever accepted them, and one in DNS refuses them.
     """
-    if any(each["works"] or CONTROL in each["accepted_before"] for each in entries):
+    accepted = {what for each in entries for what in each["accepted_before"]}
+    if accepted & {CONTROL, "recipient"} or any(each["works"] for each in entries):
         return False
     return any(each["in_rotation"] and _refuses_envelope(each) for each in entries)
 

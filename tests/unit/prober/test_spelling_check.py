@@ -130,6 +130,20 @@ async def test_a_cached_success_hides_no_fault(name, fault):
 
 
 @each_check
+async def test_an_accepted_recipient_is_remembered_after_its_table_is_lost(name):
+    node = Node(LOST)
+    async with checked(node, name) as checker:
+        await checker.run(2)
+        assert checker.state.memory.accepted_before == []
+        node.table = OK
+        await checker.run(2)
+        node.table = LOST
+        assert await checker.run(2) is Verdict.DOWN
+    expected = "control" if name == "samples" else "recipient"
+    assert checker.state.memory.accepted_before == [expected]
+
+
+@each_check
 async def test_a_cached_failure_keeps_no_repaired_node_out(name):
     node = Node(DEAD)
     async with checked(node, name) as checker:

@@ -49,6 +49,7 @@ def test_verdicts_expire_after_five_minutes_by_their_last_probe(tmp_path: Path) 
         (Memory(frozenset({"gtube"}), control=True),) * 2,
         (Memory(frozenset({"gtube"}), control=False),) * 2,
         (Memory(null_sender=True),) * 2,
+        (Memory(recipient=True),) * 2,
         # Earlier releases saved only the postmaster, which implies the sender.
         (Memory(postmaster=True), Memory(null_sender=True, postmaster=True)),
     ],

@@ -359,6 +359,7 @@ def test_a_host_that_only_drains_have_degraded_is_no_problem(changes, level):
         ("rcpt", 451, {}, False),
         ("message", 550, {}, False),
         ("rcpt", 550, {"accepted_before": ["control"]}, False),
+        ("rcpt", 550, {"accepted_before": ["recipient"]}, False),
         ("rcpt", 550, {"has_recipient": False}, False),
     ],
 )
