@@ -6,6 +6,8 @@ from contextlib import suppress
 
 from rrdns.model.names import is_mail_domain
 
+_COMMAND_WAIT_SECONDS = 3.0
+
 
 class HeloName:
     """Looks up this machine's FQDN in the background; `text` is None until it is known.
@@ -17,10 +19,17 @@ class HeloName:
     def __init__(self) -> None:
         name = socket.gethostname()
         self.text = name if is_full_name(name) else None
+        self._thread = threading.Thread(target=self._learn, name="host-name", daemon=True)
         if self.text is None:
             # If no thread can be started, the probes go on without the name.
             with suppress(RuntimeError):
-                threading.Thread(target=self._learn, name="host-name", daemon=True).start()
+                self._thread.start()
+
+    def wait(self) -> str | None:
+        """Return `text` for a command that probes once; a dead resolver delays it only briefly."""
+        if self._thread.is_alive():
+            self._thread.join(_COMMAND_WAIT_SECONDS)
+        return self.text
 
     def _learn(self) -> None:
         self.text = full_host_name()

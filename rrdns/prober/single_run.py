@@ -18,7 +18,7 @@ from rrdns.model.targets import Check, CheckKind, ProbeResult, Reason, Target
 from rrdns.prober.agent_check import check_agent
 from rrdns.prober.certificate_check import probe_hosts
 from rrdns.prober.command_check import CommandRunner, check_command
-from rrdns.prober.helo_name import full_host_name
+from rrdns.prober.helo_name import HeloName
 from rrdns.prober.probe import Transcript, TranscriptLine
 from rrdns.prober.spelling_check import check_recipient
 from rrdns.prober.transaction_check import check_transaction
@@ -51,7 +51,7 @@ async def run_once(
     wanted: Sequence[Target], nodes: Mapping[Target, str], states: Mapping[Target, TargetState]
 ) -> list[Outcome]:
     """Check the `wanted` targets; `nodes` (as NODE/ROLE) and `states` also have all the others."""
-    round_ = _Round(nodes, states, await asyncio.to_thread(full_host_name))
+    round_ = _Round(nodes, states, await asyncio.to_thread(HeloName().wait))
     await round_.check(wanted, round_.all_checks)
     results = {each: run.result for each in wanted if (run := round_.runs[each].get(_TRANSACTION))}
     stalled = [each for each, result in results.items() if result.reason is Reason.STALLS]

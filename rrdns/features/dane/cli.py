@@ -18,7 +18,7 @@ from rrdns.model.errors import RrdnsError
 from rrdns.model.hosts import Host, Member, tlsa_text
 from rrdns.model.names import to_text
 from rrdns.model.targets import Check, Family, ProbeResult
-from rrdns.prober.helo_name import full_host_name
+from rrdns.prober.helo_name import HeloName
 from rrdns.prober.probe import probe
 
 EXIT_MISMATCH = 1
@@ -95,7 +95,7 @@ def _ages(path: str) -> Ages:
 
 
 async def _probe_all(host: Host, members: list[Member]) -> list[AddressResult]:
-    helo = await asyncio.to_thread(full_host_name)
+    helo = await asyncio.to_thread(HeloName().wait)
     return await asyncio.gather(*(_probe(host, member, helo) for member in members))
 
 

@@ -32,10 +32,22 @@ def test_a_short_name_is_completed_by_a_resolver_that_may_be_slow(
     wait_until(lambda: name.text == "mx.example.com", 60, "the name")
 
 
+def test_a_command_gives_up_on_a_dead_resolver(monkeypatch):
+    answered = threading.Event()
+    monkeypatch.setattr(socket, "gethostname", lambda: "mx")
+    monkeypatch.setattr(socket, "getfqdn", lambda: answered.wait() and "mx.example.com")
+    monkeypatch.setattr(helo_name, "_COMMAND_WAIT_SECONDS", 0.01)
+    name = HeloName()
+    assert name.wait() is None
+    answered.set()
+    monkeypatch.setattr(helo_name, "_COMMAND_WAIT_SECONDS", 60)
+    assert name.wait() == "mx.example.com"
+
+
 def test_a_lack_of_threads_leaves_the_name_unknown(monkeypatch: pytest.MonkeyPatch) -> None:
     def refuse(_thread: threading.Thread) -> None:
         raise RuntimeError("can't start new thread")
 
     monkeypatch.setattr(socket, "gethostname", lambda: "mx")
     monkeypatch.setattr(threading.Thread, "start", refuse)
-    assert HeloName().text is None
+    assert HeloName().wait() is None
