@@ -155,9 +155,9 @@ lock: setup ## pin the dependencies of pyproject.toml in requirements/; UPGRADE=
 	@$(BIN)/pip $(LOCKED) -r requirements/lock.txt
 	$(BIN)/python -m tools.lock $(if $(UPGRADE),--upgrade)
 
-dist: setup ## build the sdist, and a wheel for each installed Python from 3.11 to 3.14, into dist/
+dist: setup ## build the sdist, and a wheel for each installed Python from 3.11 to 3.15, into dist/
 	$(BIN)/python -m build --no-isolation --sdist
-	for version in 3.11 3.12 3.13 3.14; do \
+	for version in 3.11 3.12 3.13 3.14 3.15; do \
 	  if python$$version --version >/dev/null 2>&1; then \
 	    $(MAKE) wheel PYTHON=python$$version && cp build/wheel/*.whl dist || exit; \
 	  fi; \

@@ -77,9 +77,8 @@ def test_dns_and_control_work_without_a_free_descriptor(tmp_path: Path, port: in
         wait_until(are_unknown, 90, "verdicts age")
         assert {result for _, result, _ in nodes()} == {"local"}
         # The nodes' health is unknown, and /healthz reports that.
-        with pytest.raises(HTTPError) as unwell:
+        with pytest.raises(HTTPError, match="no node can be checked"):
             fetch(f"http://127.0.0.1:{http}/healthz")
-        assert "no node can be checked" in unwell.value.read().decode()
         # UDP, TCP, the control socket and HTTP must all keep working, repeatedly.
         for _ in range(2):
             assert dig.addresses("mx1.example.com") == ALL

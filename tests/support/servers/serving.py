@@ -2,6 +2,7 @@
 
 import os
 import subprocess
+import urllib.error
 import urllib.request
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
@@ -119,7 +120,13 @@ def nodes_at(
 
 
 def fetch(url: str) -> str:
-    """Return the body of a URL; raises urllib's errors."""
-    with urllib.request.urlopen(url, timeout=20) as reply:
-        text: str = reply.read().decode()
-        return text
+    """Return the body of a URL; raises urllib's errors, an HTTPError with its body as a note."""
+    try:
+        with urllib.request.urlopen(url, timeout=20) as reply:
+            text: str = reply.read().decode()
+            return text
+    except urllib.error.HTTPError as error:
+        # The error holds the connection, and warns in some later test if nobody closes it.
+        with error:
+            error.add_note(error.read().decode())
+        raise

@@ -38,7 +38,7 @@ def test_a_pending_node_does_not_count_as_working():
 
 def test_a_filter_is_down() -> None:
     code, line = check(lambda: status(cluster()))
-    assert code == 2 if "CRITICAL" in line else code == 1
+    assert (code, line.partition(" - ")[0]) == (1, "RRDNS WARNING")
     assert "filters=2;3:;1:;0;3" in line
 
 
