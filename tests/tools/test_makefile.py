@@ -6,6 +6,8 @@ import subprocess
 from collections.abc import Callable
 from pathlib import Path
 
+from tools.lock import PYTHONS
+
 ROOT = Path(__file__).parents[2]
 
 
@@ -41,6 +43,10 @@ def test_ci_runs_the_quick_hidden_and_slow_tests(require_program: Callable[[str]
     assert re.findall(r"tools\.run_tests *(\S*)", commands) == ["", "--hidden", "--slow"]
     assert " COVERAGE=1 " in commands
     assert "pytest" not in commands
+
+
+def test_ci_repeats_the_tests_on_the_newest_python() -> None:
+    assert re.search(rf"make test PYTHON=\S*python{PYTHONS[-1]}", (ROOT / ".ci/run").read_text())
 
 
 def test_help_lists_every_target(require_program: Callable[[str], str]) -> None:

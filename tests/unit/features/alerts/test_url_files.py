@@ -8,7 +8,6 @@ from rrdns.features.alerts.url_files import file_problems, read_urls, without_se
 RELAY = "mailto://smtp.example.net?from=a@example.org&to=b@example.org"
 
 
-@pytest.mark.filterwarnings("ignore:'imghdr' is deprecated:DeprecationWarning")
 @pytest.mark.parametrize(
     ("key", "text", "problem"),
     [
