@@ -29,7 +29,7 @@ from rrdns.features.dnssec.signed_zone_list import holder_text
 from rrdns.features.dnssec.zones import Holder, contents_of, owner_of
 from rrdns.model.endpoints import Endpoint
 from rrdns.model.example_addresses import is_example
-from rrdns.model.names import to_text
+from rrdns.model.names import Name, to_text
 from rrdns.model.settings import Config
 
 _log = logging.getLogger("rrdns")
@@ -153,21 +153,25 @@ def _query_peers(
     silent: dict[Holder, str] = {}
     while queries:
         begun, seconds = time.monotonic(), _START_SECONDS if is_start else _SECONDS
-        seen, parents = asyncio.run(_query(config, queries, shared, seconds))
+        seen, parents, keyless = asyncio.run(_query(config, queries, shared, seconds))
         for holder, each in seen.items():
             why = _foreign_key_message(config, holder, each, shared[holder]) or parents.get(holder)
             if why is not None:
                 refusals[holder] = ForeignKeyError(why)
             elif holder in signed_elsewhere:
-                unknown = [one.address for one in queries[holder].others if each.get(one) is None]
+                others = (one for one in queries[holder].others if (holder, one) not in keyless)
+                unknown = [one.address for one in others if each.get(one) is None]
                 if holder not in parents:
                     unknown.append("dnssec.parent_resolver")
                 if unknown:
                     refusals[holder] = _still_foreign(config, holder, unknown)
-            silent[holder] = ", ".join(one.address for one, keys in each.items() if keys is None)
+            silent[holder] = ", ".join(
+                one.address for one in each if each[one] is None and (holder, one) not in keyless
+            )
         # A peer that is down fails at once. One that timed out may just be slow: retry later.
         is_late = is_start and time.monotonic() - begun >= seconds
         for holder, query in queries.items():
+            # An earlier peer keeps its turn even if it is `keyless`: it is about to generate a key.
             missing = [one.address for one in query.earlier if seen[holder].get(one, ()) is None]
             if missing and holder not in refusals:
                 refusals[holder] = _silent_peer(holder, missing)
@@ -214,12 +218,13 @@ async def _query(
     queries: Mapping[Holder, PeerKeyQuery],
     shared: Mapping[Holder, Keys],
     seconds: float,
-) -> tuple[dict[Holder, Seen], dict[Holder, str | None]]:
+) -> tuple[dict[Holder, Seen], dict[Holder, str | None], set[tuple[Name, Endpoint]]]:
     """Query the peers and the parent zones for existing keys.
 
     Returns the peers' DNSKEYs by zone, and a message for each zone whose parent has a DS record
     that matches none of this server's keys. That is None for the other zones, and absent if the
-    lookup failed.
+    lookup failed. The third result has the zones and peers whose SERVFAIL counts as "no key": the
+    parent has just shown no foreign DS, so they only wait for a key, as this server does.
     """
     resolver = config.dnssec.parent_resolver
     if resolver is not None and is_example(resolver.address):
@@ -244,11 +249,14 @@ async def _query(
     poller = None
     if resolver is not None:
         poller = asyncio.create_task(query_parents(DnsClient(resolver, _QUESTIONS_PER_SECOND)))
-    replies = await query_peer_keys(queries.values(), seconds)
+    servfails: set[tuple[Name, Endpoint]] = set()
+    replies = await query_peer_keys(queries.values(), seconds, servfails=servfails)
     if poller is not None:
         with suppress(ResolverUnavailableError, TimeoutError):
             await asyncio.wait_for(poller, seconds)
-    return dict(zip(queries, replies, strict=True)), parents
+    cleared = {holder for holder, why in parents.items() if resolver is not None and why is None}
+    keyless = {(apex, server) for apex, server in servfails if apex in cleared}
+    return dict(zip(queries, replies, strict=True)), parents, keyless
 
 
 def unreachable_warning(holder: Holder, query: PeerKeyQuery) -> str | None:

@@ -19,7 +19,7 @@ from rrdns.features.peers.model import PEERS
 from rrdns.model.endpoints import Endpoint
 from rrdns.model.example_addresses import is_example
 from rrdns.model.names import Name, suffix_offsets
-from rrdns.model.rrtypes import AAAA, DNSKEY, NOERROR, NOTAUTH, NS, REFUSED, SOA, A
+from rrdns.model.rrtypes import AAAA, DNSKEY, NOERROR, NOTAUTH, NS, REFUSED, SERVFAIL, SOA, A
 from rrdns.model.settings import Config
 
 _PORT = 53
@@ -179,9 +179,15 @@ def _is_ours(config: Config, address: str) -> bool:
 
 
 async def query_peer_keys(
-    queries: Iterable[PeerKeyQuery], seconds: float, rrtype: int = DNSKEY
+    queries: Iterable[PeerKeyQuery],
+    seconds: float,
+    rrtype: int = DNSKEY,
+    servfails: set[tuple[Name, Endpoint]] | None = None,
 ) -> list[Seen]:
-    """Query all peers for DNSKEY or DS records within `seconds`; return a result for each zone."""
+    """Query all peers for DNSKEY or DS records within `seconds`; return a result for each zone.
+
+    The result does not tell SERVFAIL from silence, so `servfails` collects those zones and servers.
+    """
     until = asyncio.get_running_loop().time() + seconds
     at_once = asyncio.Semaphore(_MAX_AT_ONCE)
 
@@ -189,7 +195,7 @@ async def query_peer_keys(
         if each.apex is None:
             return {}
         results = await asyncio.gather(
-            *(_query(each.apex, rrtype, one, until, at_once) for one in each.others)
+            *(_query(each.apex, rrtype, one, until, at_once, servfails) for one in each.others)
         )
         return {
             server: keys
@@ -202,7 +208,12 @@ async def query_peer_keys(
 
 
 async def _query(
-    apex: Name, rrtype: int, server: Endpoint, until: float, at_once: asyncio.Semaphore
+    apex: Name,
+    rrtype: int,
+    server: Endpoint,
+    until: float,
+    at_once: asyncio.Semaphore,
+    servfails: set[tuple[Name, Endpoint]] | None,
 ) -> Seen:
     """Query one server for a zone's DNSKEY or DS records, and return {server: records}.
 
@@ -218,6 +229,8 @@ async def _query(
                 keys = frozenset(rdata for rdata, _ in records(message, rrtype, apex))
                 is_served = keys or records(message, SOA, apex, authority=True)
                 return {server: keys} if is_served else {}
+            if message is not None and message.rcode == SERVFAIL and servfails is not None:
+                servfails.add((apex, server))
             if message is not None or now() - begun < seconds / 2:
                 # The server is unreachable or returned an error: a retry would not help.
                 break
