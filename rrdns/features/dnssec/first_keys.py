@@ -69,21 +69,25 @@ def first_keys(
     is_start: bool,
     existing: Mapping[Holder, Keys] | None = None,
     signed_elsewhere: Collection[Holder] = (),
+    unsigned: Collection[Holder] = (),
 ) -> tuple[dict[Holder, Keys], dict[Holder, KeyFileError]]:
     """Create first keys for zones and profiles; return the keys, and an error for each refusal.
 
     `existing` holds the existing keys. They are needed because profiles and their customers' hosted
     zones start with a shared key. A profile gets its key only with its first domain, because until
     then there is no name to query the peers for. The zones in `signed_elsewhere` were seen with
-    another key, so they get none while any server is silent.
+    another key, so they get none while any server is silent. Those in `unsigned` need no key,
+    and are only checked for a foreign one.
     """
     keys: dict[Holder, Keys] = {}
     all_keys = ChainMap(keys, dict(existing or {}))
     shared = {holder: like_others(config, holder, all_keys, now) for holder in holders}
-    queries, refusals = _plan_queries(config, directory, shared)
+    queries, refusals = _plan_queries(config, directory, shared, unsigned)
     more, silent = _query_peers(config, queries, shared, signed_elsewhere, is_start=is_start)
     refusals |= more
     for holder, each in queries.items():
+        if holder in unsigned:
+            continue
         profile = profile_of(config, holder)
         if profile is not None and profile not in all_keys:
             text = f"profile:{profile} has no key yet, and its hosted zones need that key"
@@ -117,7 +121,10 @@ def first_keys(
 
 
 def _plan_queries(
-    config: Config, directory: KeyDirectory, shared: Mapping[Holder, Keys]
+    config: Config,
+    directory: KeyDirectory,
+    shared: Mapping[Holder, Keys],
+    unsigned: Collection[Holder],
 ) -> tuple[dict[Holder, PeerKeyQuery], dict[Holder, KeyFileError]]:
     """Return the peers to query for each zone or profile, and errors where no key is allowed."""
     queries: dict[Holder, PeerKeyQuery] = {}
@@ -127,9 +134,9 @@ def _plan_queries(
         each = peer_key_query(config, holder, secondaries(config))
         if each.apex is None:
             each = each._replace(apex=whole.get(str(holder)))
-        # Peers generate a first key in list order. A server that only copies an existing key need
-        # not wait for the peers before it.
-        queries[holder] = each._replace(place=0, earlier=()) if keys else each
+        # Peers generate a first key in list order. A server that generates none need not wait for
+        # the peers before it.
+        queries[holder] = each._replace(place=0, earlier=()) if keys or holder in unsigned else each
         if not (keys or config.dnssec.generate or profile_of(config, holder)):
             refusals[holder] = directory.lacks(holder_text(holder))
     return queries, refusals

@@ -61,6 +61,8 @@ class RolloverSteps(Component):
         self.peers = RolloverPeers(publisher, signing, self._follow_servers)
         self._publisher = publisher
         self._signing = signing
+        # The zones and profiles whose failed write is logged already: each poll tries it again.
+        self._unwritten: set[Holder] = set()
 
     async def start(self, stack: AsyncExitStack) -> None:
         """Start polling the parents and the other name servers."""
@@ -163,8 +165,12 @@ class RolloverSteps(Component):
             return False
         try:
             await self.write(changed)
-        except KeyFileError:
+        except KeyFileError as error:
+            if holder not in self._unwritten:
+                _log.warning("event=signing_failed zone=%s: %s", holder_text(holder), error)
+            self._unwritten.add(holder)
             return False
+        self._unwritten.discard(holder)
         merged = {key.dnskey: key for key in (*keys, *changed)}
         before, after = phase(keys, now), phase(list(merged.values()), now)
         if after in (Phase.OLD_KEY, Phase.LEAVING):

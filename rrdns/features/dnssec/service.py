@@ -278,7 +278,7 @@ class Signing(Component):
                     holder_keys = self._unconfirmed_withdrawal(config, directory, holder, now)
                 if holder_keys is None or (before is not None and holder not in before.signed):
                     holder_keys = with_earlier_keys(
-                        config, former(), directory, holder, holder_keys, keys
+                        config, former(), directory, holder, holder_keys, keys, now
                     )
             except KeyFileError as error:
                 self.failures += 1
@@ -306,7 +306,13 @@ class Signing(Component):
             # new key would not match its DS. Allow only hosted zones, which copy their profile's
             # key.
             without = [holder for holder in without if profile_of(config, holder) in keys]
-        if without:
+        # A hosted zone without a key follows its profile's withdrawal, unless it has lost a key of
+        # its own. The peers and the parent are asked once whether it is signed elsewhere.
+        withdrawn = {holder for holder in ended if isinstance(holder, str)}
+        unsigned = {holder for holder in without if profile_of(config, holder) in withdrawn}
+        unsigned -= self._memory.signed
+        checked = unsigned.intersection(self.current.ended)
+        if without := [holder for holder in without if holder not in checked]:
             new_keys, refusals = first_keys(
                 config,
                 directory,
@@ -315,9 +321,11 @@ class Signing(Component):
                 is_start=before is None,
                 existing=keys,
                 signed_elsewhere=self._memory.signed_elsewhere,
+                unsigned=unsigned,
             )
             keys |= new_keys
             troubles |= refusals
+        ended += sorted(unsigned - troubles.keys(), key=holder_text)
         waits = (ForeignKeyError, SilentPeerError)
         refused = [each for each in troubles.values() if not isinstance(each, waits)]
         if refused and not tolerant:

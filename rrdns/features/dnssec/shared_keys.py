@@ -31,6 +31,7 @@ def with_earlier_keys(
     holder: Holder,
     own: Keys | None,
     known: Mapping[Holder, Keys],
+    now: int,
 ) -> Keys | None:
     """Return the keys of a new zone or profile, plus those that signed its domains before.
 
@@ -41,9 +42,11 @@ def with_earlier_keys(
     for profile in () if former is None else _profiles_before(config, former, holder):
         keys = known.get(profile)
         if keys is None:
-            # The profile was removed, but its key files are still there.
+            # The profile was removed or withdrawn, but its key files are still there.
             owner = owner_of(profile)
             keys = directory.read([owner])[owner]
+            if not any(key.timing.delete is None or key.timing.delete > now for key in keys):
+                continue
         earlier |= {key.dnskey: key for key in keys}
     if not earlier or any(key.dnskey in earlier for key in own or ()):
         return own

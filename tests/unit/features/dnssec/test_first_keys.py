@@ -185,3 +185,46 @@ def test_a_server_with_another_key_than_ours_is_reported(tmp_path: Path) -> None
     assert "127.0.0.9 serves example.com without signatures: sign the zone" in unsigned
     withdrawn = key_mismatch_message(config, ZONE, dict.fromkeys(seen, frozenset()), [leaving])
     assert "127.0.0.9 no longer signs example.com: copy that server's" in (withdrawn or "")
+
+
+@pytest.mark.parametrize("nameservers", [FIRST, SECOND])
+@pytest.mark.parametrize(
+    ("peer", "parent", "gets_key"),
+    [
+        ("failing", "no DS", True),
+        ("failing", "foreign DS", False),
+        ("failing", "failing", False),
+        ("failing", "not configured", False),
+        ("silent", "no DS", False),
+    ],
+)
+def test_a_peers_servfail_means_no_key_only_if_the_parent_has_no_foreign_ds(
+    tmp_path, other, monkeypatch, caplog, nameservers, peer, parent, gets_key
+) -> None:
+    getattr(other, peer).add("example.com.")
+    if peer == "silent":
+        monkeypatch.setattr(firstkeys, "_SECONDS", 0.2)
+    records = ["example.com. 60 DS 9369 13 2 " + "ab" * 32] if parent == "foreign DS" else []
+    with fake_resolver(*records) as resolver:
+        resolver.failing = {"example.com."} if parent == "failing" else set()
+        setting = "" if parent == "not configured" else f"parent_resolver: '{resolver.endpoint}'"
+        config, directory = configured(tmp_path, nameservers, setting), KeyDirectory(tmp_path / "k")
+        keys, refusals = first_keys(
+            config, directory, [ZONE], 5, is_start=False, signed_elsewhere={ZONE}
+        )
+    assert bool(keys) is gets_key
+    assert isinstance(refusals.get(ZONE), ForeignKeyError) is not gets_key
+    assert "did not answer" not in caplog.text
+
+
+def test_a_later_peer_leaves_the_key_to_the_first_once_the_old_ds_is_gone(tmp_path, other) -> None:
+    other.failing.add("example.com.")
+    with fake_resolver() as parent:
+        configured(tmp_path, "ns1.example.net.: []", f"parent_resolver: '{parent.endpoint}'")
+        with config_path(tmp_path).open("a") as file:
+            file.write(f"other_servers: ['{other.endpoint}', '127.0.0.9:5399']\n")
+        config, directory = load(config_path(tmp_path)).config, KeyDirectory(tmp_path / "keys")
+        keys, refusals = first_keys(
+            config, directory, [ZONE], 5, is_start=False, signed_elsewhere={ZONE}
+        )
+    assert (keys, type(refusals[ZONE])) == ({}, SilentPeerError)

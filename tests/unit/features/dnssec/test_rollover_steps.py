@@ -167,10 +167,11 @@ async def test_a_peer_from_an_old_backup_takes_the_rollover_back(world, caplog):
         await world.rolling.roll(NAME, ds_seen=True)
 
 
-async def test_read_only_key_files_still_hold_the_step(world, monkeypatch):
-    old = await roll_without_peer(world)
+async def test_read_only_key_files_still_hold_the_step(world, monkeypatch, caplog):
+    old, writes = await roll_without_peer(world), []
 
     def refuse(*_):
+        writes.append(None)
         raise KeyFileError("Read-only file system")
 
     monkeypatch.setattr(KeyDirectory, "write", refuse)
@@ -178,6 +179,8 @@ async def test_read_only_key_files_still_hold_the_step(world, monkeypatch):
     world.peer.failing.clear()
     await world.says("lacks the key")
     assert world.cds_tags() == [old.tag]
+    await until(lambda: len(writes) > 2)
+    assert caplog.text.count("event=signing_failed zone=example.com: Read-only file system") == 1
 
 
 async def schedule_removal(world, *, is_roll):

@@ -5,7 +5,9 @@ from contextlib import AsyncExitStack
 from dataclasses import replace
 from pathlib import Path
 
+import dns.rrset
 import pytest
+from support.servers.fake_resolver import fake_resolver
 from support.stages.signing import SigningStage
 from support.waiting import until
 from support.worlds.signing import make_key
@@ -14,6 +16,7 @@ from rrdns.config.files.loader import load
 from rrdns.config.lists.outline import Outline
 from rrdns.features.dnssec.first_keys import ForeignKeyError, first_keys
 from rrdns.features.dnssec.key_directory import KeyDirectory
+from rrdns.features.dnssec.keys import Timing
 from rrdns.features.dnssec.signer import Signer
 from rrdns.features.dnssec.store import SignedFile
 from rrdns.model.names import from_text
@@ -160,3 +163,68 @@ async def test_a_hosted_zone_follows_the_key_files_of_its_profile(world: Stage) 
         old.dnskey,
         make_key("default").dnskey,
     }
+
+
+def add_peer(world: Stage, peer) -> None:
+    world.path.write_text(world.path.read_text() + f"other_servers: ['{peer.endpoint}']\n")
+
+
+async def test_a_hosted_zone_is_signed_once_its_old_ds_is_gone(world: Stage) -> None:
+    KeyDirectory(world.directory / "keys").write(make_key("default"))
+    with fake_resolver("shop.test. 60 DS 7 13 2 " + "ab" * 32) as parent, fake_resolver() as peer:
+        peer.failing.add("shop.test.")
+        world.write(f"parent_resolver: '{parent.endpoint}'", names="other.test", domains=WHOLE)
+        add_peer(world, peer)
+        await world.start()
+        assert (await world.reload()).withheld == {SHOP}
+        parent.clear()
+        await world.reload()
+    assert tag(world.publisher) == make_key("default").tag
+
+
+def withdraw_profile(world: Stage) -> None:
+    """Write the key files that a finished withdrawal of the profile leaves behind."""
+    over = Timing(1, 1, 1, sync_delete=2, inactive=3, delete=3)
+    KeyDirectory(world.directory / "keys").write(make_key("default", over))
+
+
+@pytest.mark.parametrize("names", ["other.test", "shop.test, other.test"])
+async def test_a_new_hosted_zone_follows_the_withdrawal_of_its_profile(world, names) -> None:
+    withdraw_profile(world)
+    world.write(names=names)
+    await world.start()
+    world.write(names="other.test", domains=WHOLE)
+    for step in (world.reload, world.reload, world.start):
+        await step()
+        snapshot = world.publisher.table.snapshot
+        assert (snapshot.withheld, set(snapshot.signed)) == (set(), set())
+        assert (world.signing.current.ended, world.signing.troubles()) == (("default", SHOP), ())
+
+
+async def test_a_lost_own_key_does_not_follow_the_withdrawal(world: Stage) -> None:
+    withdraw_profile(world)
+    KeyDirectory(world.directory / "keys").write(make_key(SHOP))
+    world.write(names="other.test", domains=WHOLE)
+    await world.start()
+    await until(lambda: SHOP in SignedFile(world.directory).load().signed)
+    for file in (world.directory / "keys").glob("Kshop.test*"):
+        file.unlink()
+    await world.start()
+    assert (await world.reload()).withheld == {SHOP}
+
+
+async def test_a_zone_that_a_peer_signs_does_not_follow_the_withdrawal(world: Stage) -> None:
+    withdraw_profile(world)
+    record = make_key(SHOP).public_text().splitlines()[-1].replace("IN", "60", 1)
+    with fake_resolver(record) as peer:
+        world.write(names="other.test", domains=WHOLE)
+        add_peer(world, peer)
+        await world.start()
+        assert (await world.reload()).withheld == {SHOP}
+        peer.clear()
+        peer.authority.append(dns.rrset.from_text("shop.test.", 60, "IN", "SOA", ". . 1 1 1 1 1"))
+        assert not (await world.reload()).withheld
+        # Later changes of the domain lists do not wait for the peer again.
+        peer.asked.clear()
+        await world.reload()
+        assert not peer.asked
