@@ -20,11 +20,15 @@ from traceback import walk_stack, walk_tb
 from types import FrameType
 from typing import Any, NamedTuple
 
+from rrdns.features.alerts.markup import code_block
+
 # The HTTP statuses of a receiver that is unavailable.
 TRY_LATER = frozenset({408, 425, 429, 502, 503, 504})
 # The functions of socket, smtplib and urllib3 that run before anything is sent. The error alone
 # does not tell: a connection attempt and the wait for a reply end with the same timeout.
 _CONNECTING = frozenset({"connect", "create_connection"})
+# These services render Markdown in what Apprise sends them as plain text, without escapes.
+_RENDER_MARKDOWN = frozenset({"Discord", "Fluxer", "Guilded", "Mattermost", "Stoat", "Zulip"})
 # The requests that find a Matrix or Bluesky server, or a recipient's OpenPGP key. Nostr's is left
 # out, because its specification forbids redirects.
 _DISCOVERY = re.compile(
@@ -147,7 +151,10 @@ def send(url: str, subject: str, text: str, delivered: list[str]) -> Failure | N
     service.is_delivered = lambda recipient, **_: digest(recipient) in delivered
     service.mark_delivered = lambda recipient, **_: delivered.append(digest(recipient))
     log.errors.clear()
-    body = text[: _room(service, subject)]
+    room = _room(service, subject)
+    is_unescaped = service.resolve_format(NotifyFormat.TEXT) == NotifyFormat.TEXT
+    is_rendered = is_unescaped and str(service.service_name) in _RENDER_MARKDOWN
+    body = code_block(text, room) if is_rendered else text[:room]
     if Apprise(service).notify(body, subject, body_format=NotifyFormat.TEXT):
         return None
     failure = _failure(log, delivered)

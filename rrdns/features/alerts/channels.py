@@ -24,7 +24,8 @@ from typing import Any, Protocol, TypeVar
 from urllib.parse import unquote_to_bytes, urlsplit
 
 from rrdns.features.alerts.apprise_sender import TRY_LATER, Failure
-from rrdns.features.alerts.messages import chat, mail, one_line, without_mentions
+from rrdns.features.alerts.markup import plain_line
+from rrdns.features.alerts.messages import chat, header_text, mail, one_line, without_mentions
 from rrdns.features.alerts.model import AlertSettings
 from rrdns.features.alerts.url_files import read_urls, read_webhook_url, without_secrets
 from rrdns.features.domain_sources.fetcher import FetchError
@@ -48,6 +49,8 @@ _APPRISE_SECONDS = 25.0
 _SMTP = ("localhost", 25)
 _SMTP_SECONDS = 10.0
 _NOT_TAKEN = "the local mail server (port 25) did not accept the message"
+# The longest line of a mail (RFC 5322, 2.1.1).
+_LINE_BYTES = 998
 _KEPT_BYTES = 1 << 16
 _LAST_WORDS_SECONDS = 0.1
 _SHOWN_CHARACTERS = 200
@@ -204,22 +207,25 @@ async def _send_by_sendmail(program: str, message: Document, recipients: Sequenc
 def _mail(message: Document, recipients: Sequence[str], sender: str | None = None) -> bytes:
     """Return a mail; without `sender`, sendmail adds the headers From and Message-ID."""
     subject, text = mail(message)
-    # Do not fold an ASCII subject, so that mail filters can match it. A non-ASCII subject must be
-    # folded, because RFC 2047 limits the length of encoded words.
-    width = 900 if subject.isascii() else 76
     email = EmailMessage(
-        policy.SMTP.clone(linesep="\n" if sender is None else "\r\n", max_line_length=width)
+        policy.SMTP.clone(linesep="\n" if sender is None else "\r\n", max_line_length=76)
     )
     if sender is not None:
         email["From"] = f"rrdns <{sender}>"
         email["Message-ID"] = make_msgid(domain=sender.partition("@")[2])
-    email["To"] = ", ".join(recipients)
+    email["To"] = header_text(", ".join(recipients))
     email["Subject"] = subject
     email["Date"] = formatdate()
     # Suppresses out-of-office replies (RFC 3834).
     email["Auto-Submitted"] = "auto-generated"
-    email.set_content(text, cte="7bit" if text.isascii() else "8bit")
-    return bytes(email)
+    encoding = "7bit" if text.isascii() else "8bit"
+    if max(map(len, text.encode().splitlines())) > _LINE_BYTES:
+        encoding = "quoted-printable"
+    email.set_content(text, cte=encoding)
+    # Do not fold an ASCII subject, so that mail filters can match it. A non-ASCII subject must be
+    # folded, because RFC 2047 limits the length of encoded words.
+    width = 900 if subject.isascii() else 76
+    return email.as_bytes(policy=email.policy.clone(max_line_length=width))
 
 
 def _send_by_smtp(message: Document, recipients: Sequence[str]) -> None:
@@ -445,6 +451,8 @@ class Apprise:
         A failure names the URL by its line number in the file, because the URL is a secret.
         """
         subject, text = map(without_mentions, mail(message))
+        # Apprise does not escape a title, although Teams, for example, reads it as Markdown.
+        subject = plain_line(subject)
         delivered = message.get(DELIVERED_RECIPIENTS, ())
         request = {"url": url, "subject": subject, "text": text, "delivered": delivered}
         try:

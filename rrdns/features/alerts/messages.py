@@ -9,10 +9,12 @@ import textwrap
 import time
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from hashlib import sha256
+from html import escape
 from itertools import groupby
 from typing import Any, Final, NamedTuple
 
 from rrdns.features.alerts.lifecycle import Alert
+from rrdns.features.alerts.markup import code_block, plain_line
 from rrdns.features.alerts.model import Key, with_instance
 from rrdns.features.alerts.outage import ADVICE, OUTAGE_RULES, RUNBOOK, down_nodes
 from rrdns.features.alerts.promql import Condition, EvaluationInput, History, Selector, seconds_of
@@ -46,13 +48,14 @@ _MAX_NODES: Final = 100
 _WIDTH: Final = 76
 _SUBJECT_CHARACTERS: Final = 200
 _ANNOTATION_CHARACTERS: Final = 600
-# A line of a mail is limited to 998 bytes (RFC 5322, 2.1.1). A character takes up to 4 bytes.
-_LINE_CHARACTERS: Final = 200
 # Below the limits of Discord (2,000) and of the other chat services (4,000 or more).
 _DISCORD_CHARACTERS: Final = 1900
 _CHAT_CHARACTERS: Final = 3900
 # Matches the start of a chat mention, such as @channel or <!here>, but not the @ of a mail address.
 _MENTION: Final = re.compile(r"(?<![^\W_])@|@(?=here|everyone)|<(?=!)")
+_BRACKETED_ADDRESS: Final = re.compile(r"<([\w.+=-]+@[\w.-]+)>")
+# A command between backticks. An argument that is quoted for the shell may contain one too.
+_COMMAND: Final = re.compile(r"""`(?:'[^']*'|"'"|[^`])*`?""")
 
 
 class RuleResults(NamedTuple):
@@ -280,17 +283,21 @@ def _stamp(at: float) -> str:
 
 
 def mail(message: Mapping[str, Any]) -> tuple[str, str]:
-    """Return a notification's subject, in one line, and its text, in lines that fit a mail."""
+    """Return a notification's subject, in one line, and its text.
+
+    Summaries and reasons are not wrapped, because a command may stand anywhere in them.
+    """
     instance = message["alerts"][0]["labels"].get("instance", "rrdns")
     subject, lines = _about_outage(message) if "outage" in message else _about_alerts(message)
     if message.get("reminder"):
         subject = f"reminder: {subject}"
-    text = "".join(
-        textwrap.fill(line, _LINE_CHARACTERS, subsequent_indent="    ", break_on_hyphens=False)
-        + "\n"
-        for line in (*lines, one_line(f"More: rrdns status on {instance}"))
-    )
-    return one_line(f"{instance}: {subject}")[:_SUBJECT_CHARACTERS], text
+    text = "".join(f"{line}\n" for line in (*lines, one_line(f"More: rrdns status on {instance}")))
+    return header_text(f"{instance}: {subject}")[:_SUBJECT_CHARACTERS], text
+
+
+def header_text(text: str) -> str:
+    """Return one line without encoded words (RFC 2047), which may decode to a line break."""
+    return one_line(text).replace("=?", "= ?")
 
 
 def _about_outage(message: Mapping[str, Any]) -> tuple[str, list[str]]:
@@ -305,7 +312,7 @@ def _about_outage(message: Mapping[str, Any]) -> tuple[str, list[str]]:
     labels = (each["labels"] for each in alerts)
     if hosts := dict.fromkeys(one["host"] for one in labels if one["alertname"] == "RrdnsFailOpen"):
         lines.append("Failing open: " + ", ".join(host.removesuffix(".") for host in hosts))
-    lines += [*textwrap.wrap(ADVICE, _WIDTH), runbook_line(RUNBOOK), ""]
+    lines += [*_wrapped(ADVICE), runbook_line(RUNBOOK), ""]
     others = [each for each in alerts if not _is_about_outage(each)]
     return flow, [*map(one_line, lines), *_paragraphs(others, 0, is_partial=False)]
 
@@ -358,11 +365,17 @@ def chat(message: Mapping[str, Any]) -> dict[str, str]:
 
     `text` is for Slack, Mattermost, Rocket.Chat and Zulip, and `content` is for Discord.
     """
-    subject, text = mail(message)
-    # Text from nodes or customers is untrusted: it must not trigger mentions or Slack links.
-    plain = without_mentions(f"{subject}\n\n{text}")
-    escaped = plain.replace("&", "&amp;").replace("<", "&lt;").replace(">", "&gt;")
-    return {"text": _cut(escaped, _CHAT_CHARACTERS), "content": _cut(plain, _DISCORD_CHARACTERS)}
+    # Text from nodes or customers is untrusted: it must not become a mention, a link or emphasis.
+    subject, text = map(without_mentions, mail(message))
+    first = f"{plain_line(subject)}\n"
+    # Slack needs entities for < and >, but Markdown does not decode them in a code block. Spare the
+    # commonest case, an address in an SMTP reply.
+    spared = _BRACKETED_ADDRESS.sub("\u2039\\1\u203a", text)
+    escaped_first, escaped = escape(first, quote=False), escape(spared, quote=False)
+    return {
+        "text": escaped_first + code_block(escaped, _CHAT_CHARACTERS - len(escaped_first)),
+        "content": first + code_block(text, _DISCORD_CHARACTERS - len(first)),
+    }
 
 
 def without_mentions(text: str) -> str:
@@ -388,9 +401,17 @@ def _advice(alert: Document) -> list[str]:
     if _is_over(alert):
         return []
     notes = alert["annotations"]
-    text = one_line(notes.get("description", ""))
-    lines = textwrap.wrap(text, _WIDTH, initial_indent="  ", subsequent_indent="  ")
+    lines = _wrapped(notes.get("description", ""), "  ")
     return [*lines, *([f"  {runbook_line(notes['runbook'])}"] if "runbook" in notes else [])]
+
+
+def _wrapped(text: str, indent: str = "") -> list[str]:
+    """Wrap a text, but keep each command between backticks on one line, so it can be pasted."""
+    glued = _COMMAND.sub(lambda found: found[0].replace(" ", "\0"), one_line(text))
+    wrapper = textwrap.TextWrapper(
+        _WIDTH, indent, indent, break_long_words=False, break_on_hyphens=False
+    )
+    return [line.replace("\0", " ") for line in wrapper.wrap(glued)]
 
 
 def one_line(text: str) -> str:

@@ -8,13 +8,14 @@ import ssl
 import sys
 from base64 import b64decode
 from contextlib import contextmanager, nullcontext
+from email import message_from_bytes, policy
 from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
 
 import pytest
 import trustme
-from aiohttp import web
+from aiohttp import test_utils, web
 from aiosmtpd.controller import Controller
 from aiosmtpd.smtp import AuthResult
 from support.machines.ports import free_port
@@ -677,3 +678,45 @@ async def test_without_a_mail_server_the_program_is_tried(
 
 def test_the_permissions_of_a_service_are_known() -> None:
     assert alerthooks._may_gain_privileges() in (True, False)
+
+
+def with_notes(**notes):
+    (alert,) = MESSAGE["alerts"]
+    return {**MESSAGE, "alerts": [{**alert, "annotations": alert["annotations"] | notes}]}
+
+
+@pytest.mark.parametrize("start", ["", "ä "])
+def test_an_encoded_word_adds_no_header_to_a_mail(start) -> None:
+    word = "=?ascii?q?x=0ABcc:_y?="
+    sent = alerthooks._mail(with_notes(summary=start + word), [f"ops@{word}"])
+    received = message_from_bytes(sent, policy=policy.default)
+    assert "Bcc" not in received
+    assert "x=0ABcc" in received["Subject"]
+
+
+def test_a_line_that_is_too_long_for_a_mail_arrives_whole() -> None:
+    command = "rrdns domain accept '" + "ü " * 400 + "'"
+    sent = alerthooks._mail(with_notes(summary="held back", reason=command), ["ops"])
+    assert max(map(len, sent.splitlines())) <= 76
+    assert command in message_from_bytes(sent, policy=policy.default).get_content()
+
+
+async def test_apprise_sends_mattermost_a_plain_line_and_a_code_block(tmp_path: Path) -> None:
+    received = []
+
+    async def take(request):
+        received.append((await request.json())["text"])
+        return web.Response()
+
+    app = web.Application()
+    app.router.add_post("/hooks/token", take)
+    async with test_utils.TestServer(app) as server:
+        (tmp_path / "urls").write_text(f"mmost://127.0.0.1:{server.port}/token\n")
+        message = with_notes(summary="*list* =?a?q?b?=", reason="554 *closed* ``` " + "x" * 5000)
+        await Apprise(str(tmp_path / "urls")).send(message)
+    first, opening, *body, closing = received[0].splitlines()
+    assert not {"*", "`"} & set(first)
+    assert "=?" not in first
+    assert (opening, closing) == ("```", "```")
+    assert body[-1].startswith("  why: 554 *closed* `\u200b`\u200b` x")
+    assert len(received[0]) <= 4000

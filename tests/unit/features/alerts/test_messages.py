@@ -4,11 +4,14 @@ import re
 from dataclasses import replace
 from pathlib import Path
 
+import pytest
 from support.worlds.views import UNIX_NOW, cluster, host, make_view, member, state, with_states
 
 from rrdns.features.alerts.lifecycle import Alert
 from rrdns.features.alerts.messages import Conditions, chat, mail, shortened
 from rrdns.features.alerts.model import Key
+from rrdns.features.alerts.rules import RULES
+from rrdns.features.alerts.templates import written
 from rrdns.features.peers import web as peers_web
 from rrdns.features.peers.model import PeerState, PeerStatus
 from rrdns.model.settings import Endpoint
@@ -260,3 +263,50 @@ def test_the_subject_does_not_depend_on_the_wording_of_its_parts() -> None:
     assert mail(message)[0] == "ns1: Alert. Flow"
     notes["mail_state"] = "disrupted"
     assert mail(message)[0] == "ns1: Flow. Alert"
+
+
+def with_notes(**notes):
+    message = Conditions().message(make_view(), dead("one"), "1")
+    message["alerts"][0]["annotations"] |= notes
+    return message
+
+
+@pytest.mark.parametrize("source", ["/opt/list-tools/export-" + "x" * 200, "it's a `long` " * 9])
+def test_no_command_of_a_rule_is_cut_by_a_line_break(source) -> None:
+    names = dict.fromkeys(("node", "zone", "name", "code"), "filter-" * 12)
+    labels = frozenset({"source": source, **names}.items())
+    texts = {}
+    for rule in RULES:
+        message = Conditions().message(make_view(), [Alert((rule.name, labels), 1, UNIX_NOW)], "1")
+        texts[rule.name] = mail(message)[1]
+        for command in re.findall("`[^`]*`", rule.description):
+            assert written(command, labels, 1) in texts[rule.name]
+    assert max(map(len, texts["RrdnsMostNodesDown"].splitlines()[4:-3])) <= 76
+
+
+@pytest.mark.parametrize("command", ["`rrdns node reset one`", "rrdns domain accept 'my list.txt'"])
+def test_no_command_in_a_reason_or_an_outage_is_cut_by_a_line_break(command) -> None:
+    for length in range(150, 210, 5):
+        reason = f"{'x' * length} run {command}"
+        message = with_notes(reason=reason)
+        assert command in mail(message)[1]
+        _, text = mail(message | {"outage": {"nodes": [reason], "truncatedNodes": 0}})
+        assert all(each in text for each in (command, "`rrdns probe NODE`", "`rrdns status`"))
+
+
+@pytest.mark.parametrize("key", ["text", "content"])
+@pytest.mark.parametrize("padding", [0, 9000])
+def test_outside_text_is_no_markup_in_a_chat(key, padding) -> None:
+    markup = "**a** _b_ ~~c~~ ||d|| [e](//f.test) `g` ```` h"
+    notes = {"summary": f"my_list [::1]:53 {markup}", "reason": markup + " `" * padding}
+    first, opening, *body, closing = chat(with_notes(**notes))[key].splitlines()
+    assert " my_list [::1]:53 " in first
+    assert not re.search(r"[*~`|\\]|\b_|\]\(", first)
+    assert (opening, closing) == ("```", "```")
+    assert "``" not in "".join(body)
+    assert "why: **a** _b_ ~~c~~ ||d|| [e](//f.test)" in "".join(body)
+
+
+def test_an_address_in_a_reply_needs_no_entities_in_a_chat() -> None:
+    text = chat(with_notes(reason="550 <postmaster@a.test>: unknown"))["text"]
+    assert "550 \u2039postmaster@a.test\u203a: unknown" in text
