@@ -25,6 +25,8 @@ GRACE_SECONDS = 8.0
 # The pause after a repair doubles up to the second value, since the cause may be on the secondary.
 _FIRST_PAUSE_SECONDS, _LONGEST_PAUSE_SECONDS = 15.0, 3600.0
 _MIN_LOST = 3
+# How much later than a peer this server may transfer a new zone from a primary.
+_TRANSFER_SECONDS = 60.0
 
 
 class CatalogWatch:
@@ -123,6 +125,11 @@ class CatalogWatch:
     ) -> Iterator[Concern]:
         """Yield what the catalog waits for and which zones are missing, with the remedies."""
         accept = f"`rrdns domain accept {to_bare_text(listing.catalog.name)}`"
+        # A peer may have polled a list a whole interval before this server will.
+        lags = [getattr(each.origin, "refresh", 0.0) for each in config.sources.others]
+        if config.intake.feeds:
+            lags.append(_TRANSFER_SECONDS)
+        patience_seconds = GRACE_SECONDS + max(lags, default=0.0)
         if config.unloaded:
             sources = ", ".join(sorted(config.unloaded))
             text = (
@@ -130,7 +137,7 @@ class CatalogWatch:
                 " loaded: repair that source, or remove it from the configuration"
             )
             yield Concern(Level.WARNING, text)
-        elif self._larger_since is not None and now - self._larger_since >= GRACE_SECONDS:
+        elif self._larger_since is not None and now - self._larger_since >= patience_seconds:
             peer, members = max(self._larger().items(), key=lambda each: each[1])
             text = (
                 f"the catalog of {peer} has {members:,} zones and this server's has"

@@ -102,3 +102,15 @@ def test_an_addition_made_in_doubt_is_published_once_the_peer_is_back() -> None:
     # After that, a missing zone may be one that the peer has removed.
     watch.note_complete()
     assert not watch.needs_repair(API, {SECONDARY: 1}, 10, 1000)
+
+
+def test_a_peer_may_poll_a_list_earlier_but_missing_zones_are_reported_at_once() -> None:
+    source = "\ndomains:\n  - {command: {run: [/bin/true], refresh: 45s}}\n"
+    config = replace(configure(CONFIGURATION.replace("\ndomains:\n", source)), unloaded=frozenset())
+    watch, missing = watch_of(OURS, LARGER), {SECONDARY: {from_text("customer.test")}}
+    (lacking,) = watch.concerns(config, listing(), missing, GRACE_SECONDS)
+    assert "does not serve" in lacking.text
+    assert not list(watch.concerns(config, listing(), {}, GRACE_SECONDS + 44))
+    (larger,) = watch.concerns(config, listing(), {}, GRACE_SECONDS + 45)
+    assert "keep the larger one" in larger.text
+    assert not watch.is_current(config)
