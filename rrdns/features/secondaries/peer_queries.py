@@ -29,12 +29,21 @@ def has_peers(config: Config) -> bool:
 async def ask_peers(config: Config, name: Name) -> PeerVersions:
     """Return each peer's version of a zone; the peers may include this server."""
     peers = PEERS.of(config).servers
-    secondaries = (config.transfers or Transfers()).secondaries
-    key = next((entry.key for entry in secondaries if entry.key is not None), None)
+    key = _key(config)
     if key is None:
         return dict.fromkeys(peers)
     versions = await asyncio.gather(*(_ask(peer, name, key) for peer in peers))
     return dict(zip(peers, versions, strict=True))
+
+
+def keyless_peers(config: Config) -> tuple[Endpoint, ...]:
+    """Return the peers if there is no TSIG key with which to ask for their versions."""
+    return PEERS.of(config).servers if _key(config) is None else ()
+
+
+def _key(config: Config) -> TsigKey | None:
+    secondaries = (config.transfers or Transfers()).secondaries
+    return next((entry.key for entry in secondaries if entry.key is not None), None)
 
 
 async def _ask(peer: Endpoint, name: Name, key: TsigKey) -> Version | None:

@@ -21,6 +21,8 @@ from rrdns.model.snapshot import Snapshot
 
 _RRSETS_PER_ZONE = 3
 _MAX_SUSPECTS = 10
+# The same draws each time, so that a large zone gets the same verdict in each round.
+_EVEN_DRAWS = tuple(number / 50 for number in range(50))
 
 
 class RecordWatch:
@@ -32,6 +34,11 @@ class RecordWatch:
     def __init__(self) -> None:
         self.differing: dict[Name, int] = {}
         self._suspects: dict[Name, list[Question]] = {}
+
+    @property
+    def has_suspects(self) -> bool:
+        """Whether the last round found a difference."""
+        return bool(self._suspects)
 
     async def compare(self, where: Endpoint, snapshot: Snapshot, zones: Iterable[Name]) -> None:
         """Compare some RRsets of `zones`, and again those that differed in the last round."""
@@ -53,6 +60,19 @@ async def served_serial(where: Endpoint, zone: Name) -> int | None:
     reply = await query_server(where, zone, SOA)
     soas = [] if reply is None else records(reply, SOA, zone)
     return serial_of(soas[0][0]) if soas else None
+
+
+async def has_our_records(peer: Endpoint, snapshot: Snapshot, zone: Name, serial: int) -> bool:
+    """Return whether a peer has reached `serial` in a hosted zone, and has our RRsets in it.
+
+    Ordinary queries cannot find an RRset that only the peer has.
+    """
+    served = await served_serial(peer, zone)
+    if served is None or is_newer(serial, served) or zone not in snapshot.zones:
+        return False
+    others = static_records(Kind.DOMAIN, zone, snapshot.zones[zone].contents, _EVEN_DRAWS)
+    questions = [Question(Kind.DOMAIN, zone, MX), *others]
+    return await _differences(peer, snapshot, zone, questions) is None
 
 
 def _one_per_profile(snapshot: Snapshot, names: Iterable[Name]) -> Iterable[Name]:

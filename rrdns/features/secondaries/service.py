@@ -210,7 +210,7 @@ class Secondaries(Component):
         for tracked in self._tracked.values():
             if tracked.notifier is not None:
                 tracked.changed.update(edited)
-            if tracked.evidence.higher or tracked.evidence.ahead:
+            if tracked.evidence.higher or tracked.evidence.ahead or tracked.evidence.alike:
                 for zone in changed_zones(old.zones, new.zones):
                     tracked.evidence.forget(zone)
         # Zones with MX hosts are urgent; the other zones may be very many.
@@ -268,6 +268,8 @@ class Secondaries(Component):
             return
         # Rate limit, in case a secondary always reports a newer serial.
         if now - self._stepped.get(zone, -_STEP_SECONDS) < _STEP_SECONDS:
+            # Only a sample tries again, and the zone may hold a failover.
+            tracked.evidence.pace.hurry()
             return
         # Without a change of ours to deliver, a serial near the clock is a peer's later change.
         is_sample = tracked.evidence.is_sampled and not was_notified
@@ -371,9 +373,10 @@ class Secondaries(Component):
             ahead=len(tracked.evidence.ahead) + len(differing),
             refuses=not notifier.is_open
             and tracked.last is None
+            and not notifier.results["ok"]
             and notifier.last is not None
             # Servers refuse with different codes: NSD sends NXDOMAIN for an unknown zone.
-            and notifier.last.result not in ("ok", "timeout"),
+            and notifier.last.result != "timeout",
         )
 
 

@@ -19,9 +19,14 @@ from rrdns.features.secondaries.catalog_changes import is_provisional
 from rrdns.features.secondaries.catalog_watch import CatalogWatch
 from rrdns.features.secondaries.model import Version
 from rrdns.features.secondaries.notifier import Notifier
-from rrdns.features.secondaries.peer_queries import ask_peers, has_peers
+from rrdns.features.secondaries.peer_queries import (
+    PeerVersions,
+    ask_peers,
+    has_peers,
+    keyless_peers,
+)
 from rrdns.features.secondaries.peer_versions import signed_profiles, version_of
-from rrdns.features.secondaries.record_watch import RecordWatch
+from rrdns.features.secondaries.record_watch import RecordWatch, has_our_records
 from rrdns.model.domains import DomainMap
 from rrdns.model.endpoints import Endpoint
 from rrdns.model.names import Name, to_bare_text
@@ -38,6 +43,33 @@ ROUND_SECONDS = 5.0
 # Each round draws this many times from the domains, and from the hosted zones.
 _DRAWS = 10
 _COMPARED_PER_ROUND = 200
+# Providers bill queries, so samples become rare this long after the last change or finding.
+_QUICK_SECONDS = 30.0
+_IDLE_PAUSE_SECONDS = 60.0
+
+
+class _Pace:
+    """Decides in which rounds one secondary is asked for a sample."""
+
+    def __init__(self) -> None:
+        self._quick_until = self._due_at = float("-inf")
+        self._notifies = 0
+
+    def hurry(self) -> None:
+        """Take a sample in every round for a while."""
+        self._quick_until = asyncio.get_running_loop().time() + _QUICK_SECONDS
+
+    def take_turn(self, notifies: int) -> bool:
+        """Return whether a sample is due, and if so, start a pause; `notifies` is a total."""
+        # A NOTIFY follows each change here, and each outdated zone that a sample finds.
+        if notifies != self._notifies:
+            self._notifies = notifies
+            self.hurry()
+        now = asyncio.get_running_loop().time()
+        if self._quick_until <= now < self._due_at:
+            return False
+        self._due_at = now + _IDLE_PAUSE_SECONDS
+        return True
 
 
 @dataclass(slots=True)
@@ -50,6 +82,7 @@ class Evidence:
     - `catalog_serial`: the last serial that it reported for the catalog.
     - `higher`: its serials for hosted zones that are yet to be compared; none is below ours.
     - `ahead`: the same, for those of which it may have other data.
+    - `alike`: the same, for those that seem equal to ours; without a TSIG key that is not certain.
     - `records`: the comparison of its records, for profiles and own zones.
     """
 
@@ -59,12 +92,15 @@ class Evidence:
     catalog_serial: int | None = None
     higher: dict[Name, int] = field(default_factory=dict)
     ahead: dict[Name, int] = field(default_factory=dict)
+    alike: dict[Name, int] = field(default_factory=dict)
     records: RecordWatch = field(default_factory=RecordWatch)
+    pace: _Pace = field(default_factory=_Pace)
 
     def forget(self, zone: Name) -> None:
         """Drop what is known about a hosted zone."""
         self.higher.pop(zone, None)
         self.ahead.pop(zone, None)
+        self.alike.pop(zone, None)
 
 
 Watched = Mapping[Endpoint, tuple[Notifier | None, Evidence]]
@@ -81,6 +117,7 @@ class Watch:
         self._serials = serials
         self._watched = watched
         self._sample: set[Name] = set()
+        self._peers: PeerVersions = {}
         self._is_taken = False
         self._wakeup = asyncio.Event()
 
@@ -92,8 +129,7 @@ class Watch:
                 await self._check_catalog()
                 await self._compare_profiles()
                 await self._compare_hosted_zones()
-                self._query_sample()
-                await self._compare_records()
+                await self._compare_records(self._query_sample())
             except Exception:
                 _log.exception("event=listener_failed")
             with suppress(TimeoutError):
@@ -127,8 +163,8 @@ class Watch:
             await self._republish_catalog()
             return True
         for _, evidence in self._watched().values():
-            other = evidence.higher | evidence.ahead | evidence.records.differing
-            for zone, serial in other.items():
+            hosted = evidence.alike | evidence.higher | evidence.ahead
+            for zone, serial in (hosted | evidence.records.differing).items():
                 if to_bare_text(zone) == name:
                     self._serials.overtake(zone, serial)
                     await self._publisher.revise(replace)
@@ -171,6 +207,11 @@ class Watch:
         if ours is None:
             return
         config, watched, now = self._publisher.config, self._watched(), time.monotonic()
+        if peers != self._peers:
+            # A peer's new catalog may take zones from the secondaries.
+            self._peers = peers
+            for _, evidence in watched.values():
+                evidence.pace.hurry()
         if all(
             each is None or (it.is_sampled and not each.behind) for each, it in watched.values()
         ):
@@ -242,6 +283,7 @@ class Watch:
             for zone, serial in list(islice(queue, _COMPARED_PER_ROUND)):
                 was_ahead = zone in evidence.ahead
                 peers = (await ask_peers(self._publisher.config, zone)).values()
+                is_alike = evidence.alike.get(zone) == serial or await self._is_alike(zone, serial)
                 ours = version_of(self._publisher.table.snapshot, zone)
                 evidence.forget(zone)
                 if zone in self._publisher.table.snapshot.signed:
@@ -252,6 +294,8 @@ class Watch:
                 if verdict is _Verdict.OUTDATED:
                     self._serials.overtake(zone, serial)
                     needs_revision = True
+                elif verdict is _Verdict.DISPUTED and is_alike:
+                    evidence.alike[zone] = serial
                 elif verdict is _Verdict.DISPUTED:
                     evidence.ahead[zone] = serial
                 if time.monotonic() > deadline or (zone in again and zone in evidence.ahead):
@@ -259,18 +303,27 @@ class Watch:
         if needs_revision:
             await self._publisher.revise(replace)
 
-    def _query_sample(self) -> None:
-        """Ask each secondary for some random zones, and again for those that it lacks."""
+    async def _is_alike(self, zone: Name, serial: int) -> bool:
+        """Return whether a serial is from a peer that cannot be asked, but answers as we do."""
+        snapshot, peers = self._publisher.table.snapshot, keyless_peers(self._publisher.config)
+        checks = (has_our_records(peer, snapshot, zone, serial) for peer in peers)
+        return any(await asyncio.gather(*checks))
+
+    def _query_sample(self) -> set[Endpoint]:
+        """Ask the secondaries that are due for random and missing zones; return which were due."""
         snapshot = self._publisher.table.snapshot
         self._sample = _sample(snapshot)
-        for notifier, evidence in self._watched().values():
-            if notifier is None or not notifier.is_idle:
+        due = set()
+        for place, (notifier, evidence) in self._watched().items():
+            if notifier is None:
                 continue
-            if not notifier.is_open:
-                # It may refuse all queries, or has not been asked since it got its zones.
-                for zone in _some_own(snapshot):
-                    notifier.probe(zone)
-            else:
+            if notifier.missing or evidence.records.has_suspects:
+                evidence.pace.hurry()
+            if evidence.pace.take_turn(notifier.results.total()):
+                due.add(place)
+            if not notifier.is_idle:
+                continue
+            if notifier.is_open:
                 evidence.is_sampled = True
                 for zone in self._sample & own_zones(snapshot.zones).keys():
                     # After a restart, only the peers can tell whose records go with our serial.
@@ -278,20 +331,27 @@ class Watch:
                     if (
                         is_hosted
                         and zone not in evidence.ahead
+                        and zone not in evidence.alike
                         and (ours := version_of(snapshot, zone))
                     ):
                         evidence.higher.setdefault(zone, ours.serial)
-                notifier.notify_if_outdated([*self._sample, *notifier.missing - self._sample])
+                if place in due:
+                    notifier.notify_if_outdated([*self._sample, *notifier.missing - self._sample])
+            elif place in due:
+                # It may refuse all queries, or has not been asked since it got its zones.
+                for zone in _some_own(snapshot):
+                    notifier.probe(zone)
+        return due
 
-    async def _compare_records(self) -> None:
-        """Compare the sample's records on each secondary, if a peer may have supplied them."""
+    async def _compare_records(self, due: Collection[Endpoint]) -> None:
+        """Compare the sample's records on these secondaries, if a peer may have supplied them."""
         snapshot = self._publisher.table.snapshot
         zones = self._sample if has_peers(self._publisher.config) else set()
         await asyncio.gather(
             *(
                 evidence.records.compare(place, snapshot, zones)
                 for place, (_, evidence) in self._watched().items()
-                if evidence.is_sampled
+                if evidence.is_sampled and place in due
             )
         )
 

@@ -96,6 +96,27 @@ async def test_one_that_has_no_zone_is_not_up_to_date(rcode: int) -> None:
         await until(lambda: not secondaries.states()[0].refuses, "one that took a zone")
 
 
+async def test_one_that_accepts_notify_for_some_zone_does_not_refuse_all() -> None:
+    secondaries = secondaries_of("transfers: {secondaries: [{address: 127.0.0.1, port: 1}]}\n")
+    async with AsyncExitStack() as stack:
+        await secondaries.start(stack)
+        (tracked,) = secondaries._tracked.values()
+        for result in ("ok", "notauth"):
+            tracked.notifier._note(result)
+        assert not secondaries.states()[0].refuses
+
+
+async def test_a_postponed_serial_step_does_not_wait_for_a_slow_sample() -> None:
+    secondaries = secondaries_of("transfers: {secondaries: [{address: 127.0.0.1, port: 1}]}\n")
+    async with AsyncExitStack() as stack:
+        await secondaries.start(stack)
+        ((place, tracked),) = secondaries._tracked.items()
+        assert [tracked.evidence.pace.take_turn(0) for _ in range(2)] == [True, False]
+        for lead_seconds in (86400, 2 * 86400):
+            secondaries._on_other(place, OURS, int(time.time()) + lead_seconds, True)
+        assert tracked.evidence.pace.take_turn(0)
+
+
 async def test_hosts_are_fetched_from_here_once_another_server_is_dead() -> None:
     entry = "transfers: {secondaries: [{address: 127.0.0.1, port: 1}]}\n"
     publisher, renewed = Publisher(configure(CONFIGURATION + entry)), []
