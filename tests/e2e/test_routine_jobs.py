@@ -2,9 +2,12 @@
 
 import asyncio
 import json
+import os
 import re
 import shlex
 import shutil
+import signal
+import time
 from asyncio.subprocess import PIPE, STDOUT
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
@@ -106,6 +109,30 @@ async def add_and_remove(site: Installation, _text: str) -> None:
     await _set_node(site, "filter3", "192.0.2.32")
 
 
+async def add_mx_name(site: Installation, _text: str) -> None:
+    parent = site.servers[0].root.with_name("parent")
+    before = (parent / "zone0").read_text()
+
+    async def publish(*records: str) -> None:
+        (parent / "zone0").write_text(before + "".join(f"mx5 1 {each}\n" for each in records))
+        os.kill(int((parent / "nsd.pid").read_text()), signal.SIGHUP)
+        await until(lambda: site.resolver.ask("mx5.example.com", "A").values, "mx5 to resolve")
+
+    addresses = (address for node in ALL for address in site.addresses(node))
+    await publish(*(f"{'AAAA' if ':' in each else 'A'} {each}" for each in addresses))
+    for server in site.servers:
+        hosts = server.config["delegated"]["hosts"]
+        hosts["mx5.example.com"] = hosts["mx1.example.com"]
+        await server.reload()
+    # The state stays "pending" until the delegation, so `settle` cannot be used. A finding needs
+    # two rounds of checks.
+    for _ in range(3):
+        now = time.time()
+        await site.until(lambda status, now=now: status["delegation"]["checked"] > now, "a check")
+    assert "not delegated" in await site.servers[0].run("status")
+    await publish("NS ns1", "NS ns2")
+
+
 async def rotate_key(site: Installation, _text: str) -> None:
     for server in site.servers:
         server.write_secret("peers.key", "the-second-secret-of-these-peers")
@@ -168,6 +195,7 @@ JOBS = {
     "Reset a node": reset,
     "Override the health checks": override,
     "Add or remove a node": add_and_remove,
+    "Add an MX name": add_mx_name,
     "Rotate the peers' key": rotate_key,
     "Back up and restore": back_up_and_restore,
     "Add a name server, or bring one up to date": add_name_server,
