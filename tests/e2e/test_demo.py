@@ -16,10 +16,11 @@ from support.servers.serving import rrdns
 from support.waiting import wait_until
 from support.wire.asking import Dig
 
+from tools.fences import console, fences
+
 ROOT = Path(__file__).parents[2]
 PRIMARIES = {"127.0.1.1", "127.0.1.2", "127.0.1.3"}
 SECONDARIES = {"127.0.2.1", "127.0.2.2", "127.0.2.3"}
-VOLATILE = re.compile(r"^;; (?:Query time|WHEN|SERVER|MSG SIZE|Got answer)|^;.*\bid: \d+|^; <<>> ")
 
 
 class Demo(NamedTuple):
@@ -111,38 +112,29 @@ def test_the_demos_configuration_serves_the_other_verbs(demo: Demo) -> None:
     assert run("reload")
 
 
-def _console(text: str) -> Iterator[tuple[str, list[str]]]:
-    """Yield the commands of console blocks, each with the lines that it prints."""
-    for block in re.findall(r"^```console\n(.*?)^```", text, re.MULTILINE | re.DOTALL):
-        for part in re.split(r"^\$ ", block, flags=re.MULTILINE)[1:]:
-            command, *printed = part.splitlines()
-            yield command, printed
-
-
-def _stable(lines: list[str]) -> list[str]:
-    """Return the lines without those that vary between runs, sorted because answers rotate."""
-    return sorted(" ".join(line.split()) for line in lines if line and not VOLATILE.match(line))
-
-
-def _wait_for_lines(demo: Demo, command: str, shown: list[str]) -> None:
-    wait_until(
-        lambda: _stable(demo.inside.run("sh", "-c", command).splitlines()) == _stable(shown),
-        60,
-        f"`{command}` prints {shown}",
-    )
+def _prints(demo: Demo, command: str, shown: list[str]) -> bool:
+    """Return whether a command prints these lines in this order; the README has no tabs."""
+    printed = demo.inside.run("sh", "-c", command).splitlines()
+    return [line.split() for line in printed] == [line.split() for line in shown]
 
 
 def test_the_readme_commands_print_the_documented_output(demo: Demo) -> None:
-    commands = list(_console((ROOT / "README.md").read_text()))
-    assert len(commands) >= 3
-    for command, shown in commands:
-        # The process ID in the README's `kill` command is an example; its comment names the node to
-        # signal.
-        if stop := re.fullmatch(r"kill (-\w+) \d+ +# stop (\w+),.*", command):
-            demo.inside.run("kill", stop[1], str(demo.nodes[stop[2]]))
-        else:
-            assert command.startswith("dig "), command
-            _wait_for_lines(demo, command, shown)
+    blocks = (each for each in fences(ROOT / "README.md") if each.language == "console")
+    (mx, first, second), ((kill, _), failover, metric) = (console(each.text) for each in blocks)
+    assert _prints(demo, *mx)
+
+    assert first[1] != second[1]
+    assert sorted(first[1]) == sorted(second[1])
+    # The rotation may be at any position, so repeat the first query until it is at the README's.
+    wait_until(lambda: _prints(demo, *first) and _prints(demo, *second), 60, "the two answers")
+
+    assert _prints(demo, metric[0], [line.replace("} 0.0", "} 1.0") for line in metric[1]])
+    assert not _prints(demo, *metric)
+    # The README's process ID is an example; the comment names the node.
+    option, node = re.fullmatch(r"kill (-\w+) \d+ +# stop (\w+),.*", kill).groups()
+    demo.inside.run("kill", option, str(demo.nodes[node]))
+    wait_until(lambda: _prints(demo, *failover), 60, "the answer without the node")
+    wait_until(lambda: _prints(demo, *metric), 60, "the changed metric")
 
 
 def test_ctrl_c_ends_the_demo_and_all_of_it(demo: Demo) -> None:

@@ -23,8 +23,8 @@ SOURCE = (
     *("LICENSE", "MANIFEST.in", "Makefile", "README.md", "pyproject.toml", "setup.py"),
     *("agent", "config", "deploy", "man", "rrdns", "systemd"),
 )
-# The configuration that the manual's examples share.
-(EXAMPLE,) = (fence.text for fence in fences(ROOT / "README.md") if fence.language == "yaml")
+# The configuration that the manual's examples share: the first one of the README.
+EXAMPLE = next(fence.text for fence in fences(ROOT / "README.md") if fence.language == "yaml")
 # A fourth mail node that the example lacks, and the test machine's own address.
 OTHERS = {"filter4": ("192.0.2.41",)}
 OWN = "198.51.100.53"
