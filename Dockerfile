@@ -5,7 +5,8 @@
 #     -v /etc/rrdns:/etc/rrdns:ro -v rrdns-state:/var/lib/rrdns rrdns
 #   docker exec rrdns rrdns status
 #
-# server.http must be "0.0.0.0:9353" in the container, or -p cannot reach it.
+# server.http must be "0.0.0.0:9353" in the container, or -p cannot reach it. With --network=host,
+# that would open the port on every interface: keep the default, or see docs/install.md.
 #
 # Port 53 without root: Docker (20.10 or newer) and containerd set
 # net.ipv4.ip_unprivileged_port_start=0 in a container's own network. With --network=host, and under

@@ -1,8 +1,10 @@
 """Builds the Dockerfile, and runs the image as its opening comment describes."""
 
 import os
+import shlex
 import shutil
 import signal
+import subprocess
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -16,12 +18,14 @@ from support.waiting import wait_until
 from support.wire.asking import Dig
 
 from rrdns import __version__
+from tools.fences import commands, fences
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(1800)]
 
 ROOT = Path(__file__).parents[2]
 IMAGE, BASE = "localhost/rrdns", "localhost/base"
 NODES = {"server1": "192.0.2.11", "server2": "192.0.2.21"}
+MONITORING = "10.0.0.53"
 CONFIGURATION = """\
 server: {http: "0.0.0.0:9353"}
 health: {interval: 1s, helo: ns1.example.com}
@@ -71,6 +75,13 @@ def process_of(user: int, ancestor: int) -> int:
     raise AssertionError(f"no server runs as user {user}")
 
 
+def documented_health_check() -> list[str]:
+    """Return the manual's `--health-cmd`, which Docker runs with a shell."""
+    lines = (line for each in fences(ROOT / "docs/install.md") for line in commands(each))
+    (words,) = (shlex.split(line) for line in lines if "--health-cmd" in line)
+    return ["/bin/sh", "-c", words[words.index("--health-cmd") + 1]]
+
+
 def test_the_image_answers_fails_over_and_keeps_its_state(buildah: Buildah, tmp_path: Path) -> None:
     etc = tmp_path / "etc"
     etc.mkdir()
@@ -80,7 +91,7 @@ def test_the_image_answers_fails_over_and_keeps_its_state(buildah: Buildah, tmp_
     inside = buildah.run_command(container, f"--volume={etc}:/etc/rrdns:ro")
     endpoints = {name: [f"{address}:25"] for name, address in NODES.items()}
     with (
-        namespace(*NODES.values()) as network,
+        namespace(*NODES.values(), MONITORING) as network,
         nodes_at(endpoints, tmp_path, network.command()) as nodes,
     ):
         # As Docker does in the network of a container.
@@ -121,6 +132,15 @@ def test_the_image_answers_fails_over_and_keeps_its_state(buildah: Buildah, tmp_
             assert engine.wait(90) == 0
             assert "Traceback" not in engine.output
 
+        def passes(check: list[str]) -> bool:
+            command = network.command(*inside, *check)
+            return subprocess.run(command, capture_output=True, timeout=90).returncode == 0
+
+        # The second start has the settings for `--network host`.
+        (etc / "rrdns.yaml").write_text(CONFIGURATION.replace("0.0.0.0", MONITORING))
+        assert not passes(documented_health_check())
         with background(serve, tmp_path / "second.log") as engine:
             engine.wait_for_output("ready listen=")
             assert dig.addresses("mx1.example.com") == {NODES["server2"]}
+            assert not passes(health_check)
+            assert passes(documented_health_check())
