@@ -20,7 +20,7 @@ from rrdns.config.files.loader import load
 from rrdns.model.errors import Severity
 from rrdns.model.names import from_text
 from rrdns.zonefile.records_file import parse_zone_file
-from tools.fences import ALL, OPERATOR, ROOT, Fence, commands, of
+from tools.fences import ALL, OPERATOR, ROOT, Fence, commands, fences, of
 
 # Default sections that complete a partial configuration example.
 REST = {
@@ -60,6 +60,24 @@ def test_a_configuration_loads(block: Fence, tmp_path: Path) -> None:
     keys = {"zones" if key == "delegated" else key for key in yaml.safe_load(block.text)}
     rest = [text for key, text in REST.items() if key not in keys]
     path.write_text(block.text + "".join(rest))
+    assert [one for one in load(path).problems if one.severity is Severity.ERROR] == []
+
+
+@pytest.mark.parametrize(
+    ("page", "addition", "number"),
+    [("README.md", "README.md", 1), ("docs/go-live.md", "docs/certificates.md", 0)],
+)
+def test_an_addition_fits_the_configuration_that_the_reader_has(
+    page: str, addition: str, number: int, tmp_path: Path
+) -> None:
+    def examples(name: str) -> list[str]:
+        return [each.text for each in fences(ROOT / name) if each.language == "yaml"]
+
+    for key in ("panel", "peers"):
+        (tmp_path / f"{key}.key").write_text("MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY=\n")
+    (tmp_path / "notify.urls").write_text("json://127.0.0.1/\n")
+    path = tmp_path / "rrdns.yaml"
+    path.write_text(examples(page)[0] + examples(addition)[number])
     assert [one for one in load(path).problems if one.severity is Severity.ERROR] == []
 
 
