@@ -10,7 +10,7 @@ from dataclasses import dataclass
 
 from rrdns.config.lists.domains import parse_domain_file
 from rrdns.config.lists.wrong_file import Columns, recognize, what_else
-from rrdns.config.scalars import is_word, shown
+from rrdns.config.scalars import shown
 from rrdns.features.audit.codes import RANKS
 from rrdns.model.errors import Problem
 from rrdns.model.names import Name
@@ -20,6 +20,8 @@ ALL_CODES = "*"
 _SEPARATORS = str.maketrans(",;:", "   ")
 _AROUND = " \t\"'"
 _CELL_END = re.compile(r"[,;\t|]|:(?=\s|\d|$)")
+# Postfix tables have values such as OK, a transport or an address. Spreadsheets have a dash.
+_NO_PROFILE = re.compile(r"OK|RELAY|.*[:@\[].*|\W*", re.IGNORECASE)
 
 
 @dataclass(frozen=True, slots=True)
@@ -83,6 +85,8 @@ def read_domains(
     for piece in pieces:
         domains.update(dict.fromkeys(piece.names))
         for number, _ in piece.errors:
+            if _is_heading(longer_rows[number]):
+                continue
             try:
                 domain, profile = _of_row(longer_rows[number], profiles, has_profiles=has_profiles)
                 domains[domain] = profile
@@ -104,6 +108,11 @@ def _cells(row: str) -> list[str]:
     return [cell.strip(_AROUND) for cell in _CELL_END.split(row)]
 
 
+def _is_heading(row: str) -> bool:
+    first, *others = _cells(row.lower())
+    return "." not in first and others[:1] == ["profile"]
+
+
 def _of_row(row: str, profiles: Collection[str], *, has_profiles: bool) -> tuple[Name, str | None]:
     """Return the domain at the beginning of a row, and its profile's name; raises ValueError."""
     domain, *cells = _cells(row)
@@ -116,16 +125,12 @@ def _of_row(row: str, profiles: Collection[str], *, has_profiles: bool) -> tuple
         domain, *words = domain.split() or [""]
     if len(words) > 1:
         raise ValueError("write one domain per line, optionally followed by its profile")
-    profile = next((word for word in words if word in profiles or _may_be_profile(word)), None)
+    named = (word for word in words if word in profiles or not _NO_PROFILE.fullmatch(word))
+    profile = next(named, None)
     if profile not in (None, *profiles):
         choices = ", ".join(profiles) or "none"
         raise ValueError(f"there is no profile {profile!r}; there are: {choices}")
     return _domain(domain.strip(_AROUND)), profile
-
-
-def _may_be_profile(word: str) -> bool:
-    """Return whether a word may be a profile name; Postfix map values such as OK are not."""
-    return is_word(word) and word.upper() not in ("OK", "RELAY")
 
 
 def _domain(word: str) -> Name:

@@ -54,7 +54,7 @@ def test_a_list_may_have_domains_alone():
 @pytest.mark.parametrize(
     "text",
     [
-        "customer.test;Example GmbH\r\nbücher.test;parked\r\n",
+        "customer.test;-;Example GmbH\r\nbücher.test;parked\r\n",
         '"customer.test","","Example, Inc."\n"bücher.test","parked"\n',
         "customer.test\t\nbücher.test\tparked",
         f"customer.test;;{2000 * 'x'}\r\r\nbücher.test;parked\r\r\n",
@@ -75,6 +75,19 @@ def test_an_unknown_name_in_a_column_of_profiles_is_reported(first):
     found, told = _read(f"{first}\ncustomer.test,premium\n")
     assert CUSTOMER not in found
     assert told[-1] == "2: there is no profile 'premium'; there are: default, parked"
+
+
+@pytest.mark.parametrize("heading", ["domain,profile", '"Domain name";"Profile";"Owner"'])
+def test_the_heading_of_a_column_of_profiles_is_no_problem(heading):
+    assert _read(f"{heading}\n") == ({}, [])
+    assert _read(f"{heading}\nbücher.test,parked\n") == ({OTHER: "parked"}, [])
+
+
+@pytest.mark.parametrize("rest", [",gold.", ",gold plus", "\tgöld", ",profile", " gold."])
+def test_an_unknown_profile_is_reported_even_if_it_is_no_valid_name(rest):
+    found, told = _read(f"bücher.test,parked\ncustomer.test{rest}\n")
+    assert found == {OTHER: "parked"}
+    assert told == [f"2: there is no profile {rest[1:]!r}; there are: default, parked"]
 
 
 def test_a_second_column_without_any_profile_is_ignored():
