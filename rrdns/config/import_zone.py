@@ -279,7 +279,8 @@ def _plain_text(rdata: bytes) -> str | None:
         if len(text) % _STRING_BYTES or (text and not string):
             return None
         text += string
-    odd = not text.isascii() or set(text) & set(b'"\\')
+    # The configuration trims SPF and similar records, and turns their tabs into spaces.
+    odd = not text.isascii() or set(text) & set(b'"\\\t\r\n') or text != text.strip()
     return None if odd else text.decode("ascii")
 
 

@@ -243,6 +243,15 @@ def test_texts_keep_their_chunks_and_bytes(tmp_path: Path) -> None:
     assert rrsets[b"\x03yes"][16].rdatas == (b"\x02no",)
 
 
+@pytest.mark.parametrize(
+    "text", ["v=spf1 -all ", " v=spf1 -all", r"v=DMARC1;\009p=none", r"last line\010"]
+)
+def test_texts_keep_their_white_space(tmp_path: Path, text: str) -> None:
+    record = f'@ MX 10 mx1\nmx1 A 192.0.2.1\n@ TXT "{text}"\n'
+    rrsets = imported(record, tmp_path).zones[APEX].contents.rrsets
+    assert rrsets[b""][16].rdatas == zone_of(HEAD + record)[APEX][16].rdatas
+
+
 def test_the_strings_of_a_mail_key_become_one_text(tmp_path: Path) -> None:
     # A DKIM key, split into several strings as opendkim-genkey writes it.
     key = f'_x._domainkey TXT ( "v=DKIM1; k=rsa; " "p={"K" * 250}" "{"K" * 20}" )\n'
