@@ -4,6 +4,7 @@ import asyncio
 import json
 import re
 from collections.abc import Sequence
+from contextlib import suppress
 from dataclasses import asdict
 from heapq import nsmallest
 from typing import Any, Protocol
@@ -14,7 +15,7 @@ from rrdns.config.lists.name_validation import ListChange
 from rrdns.features.primaries.model import HostedZoneState
 from rrdns.model.domains import DomainMap
 from rrdns.model.errors import ConflictingChangeError, NoListError, NotSavedError, RrdnsError
-from rrdns.model.names import Name, to_text
+from rrdns.model.names import Name, from_text, to_text
 from rrdns.web.replies import Reply, error_reply, json_reply
 from rrdns.web.routes import Handler, Request, Routes
 
@@ -97,20 +98,20 @@ class _Domains:
         if not (re.fullmatch("[0-9]{1,20}", limit) and 1 <= int(limit) <= MAX_LIMIT):
             text = f"`limit` must be a whole number from 1 to {MAX_LIMIT}"
             return error_reply(400, text)
-        try:
-            start = b"" if after is None else _sort_key(_name(after))
-        except ValueError as error:
-            return error_reply(400, error)
         # Use threads: building one page of results scans up to a million domains.
         async with self._searching:
             domains, lists = await asyncio.to_thread(self._backend.all)
+            try:
+                start = b"" if after is None else _sort_key(_listed_name(after, lists))
+            except ValueError as error:
+                return error_reply(400, error)
             found = await asyncio.to_thread(_page, domains, lists, start, int(limit))
         return json_reply(found)
 
     async def one(self, request: Request) -> Reply:
         _, lists = await asyncio.to_thread(self._backend.all)
         try:
-            name = _name(request.parts["name"])
+            name = _listed_name(request.parts["name"], lists)
         except ValueError as error:
             return error_reply(400, error)
         found = _entry(lists, name)
@@ -192,6 +193,14 @@ def _name(written: str) -> Name:
     if found.errors:
         raise ValueError(found.errors[0][1])
     return found.names[0]
+
+
+def _listed_name(written: str, lists: Lists) -> Name:
+    """Like `_name`, but accept any served name, such as a reverse zone with a slash (RFC 2317)."""
+    with suppress(ValueError):
+        if claim(lists, name := from_text(written)) is not None:
+            return name
+    return _name(written)
 
 
 # --- building JSON replies --------------------------------------------------------------------

@@ -81,6 +81,21 @@ async def test_one_domain_and_all_that_have_it(backend: FakeBackend) -> None:
         assert (status, said) == (404, {"error": "new.test is not served here"})
 
 
+async def test_a_listed_name_with_a_slash_can_be_shown_and_can_end_a_page(
+    backend: FakeBackend,
+) -> None:
+    zone = "0/25.2.0.192.in-addr.arpa"
+    backend.domains.lists["zones"] = DomainMap.of({from_text(zone): DEFAULT})
+    async with tcp_client(backend) as session:
+        _, page = await _ask(session, "GET", "/api/v1/domains?limit=1")
+        assert page["next"] == zone
+        quoted = zone.replace("/", "%2F")
+        status, found = await _ask(session, "GET", f"/api/v1/domains/{quoted}")
+        assert (status, found.get("domain")) == (200, zone)
+        _, page = await _ask(session, "GET", f"/api/v1/domains?limit=1&after={quoted}")
+        assert page["next"] == "aaa.test"
+
+
 @pytest.mark.parametrize(
     "path", ["?limit=0", "?limit=100001", "?limit=x", "?after=a..b", "/single"]
 )
