@@ -14,7 +14,7 @@ from bench.measure.building import PROGRAMS, build, compiler
 from bench.measure.cores import leave_the_servers_core, load_cpu, server_cpu
 from bench.measure.ending import end_in_order
 from bench.measure.isolation import ScenarioError, isolated
-from bench.measure.machine import revision
+from bench.measure.machine import is_busy, revision
 from bench.measure.options import Options, add_baseline
 from bench.report.results import Report, load, save, unexplained, write_results
 from bench.scenarios import SCENARIOS
@@ -105,7 +105,10 @@ def _resumed(saved: Path, again: list[str]) -> Report:
 
 def _run(report: Report, options: Options, timeout_seconds: float, saved: Path | None) -> None:
     """Run the report's unfinished scenarios, and save the report after each one."""
-    print(f"{report.machine}; load average {os.getloadavg()[0]:.1f}.")
+    load_average = os.getloadavg()[0]
+    print(f"{report.machine}; load average {load_average:.1f}.")
+    if is_busy(load_average):
+        print("Warning: the machine is busy, which distorts the results. Wait until it is idle.")
     print(
         f"{options.rounds} rounds of {options.seconds:g} s; servers on core {server_cpu()},"
         f" load generator on core {load_cpu()}.",

@@ -14,7 +14,7 @@ from dataclasses import asdict
 from functools import partial
 from pathlib import Path
 
-from bench.filters.mail import Outcome, send_through
+from bench.filters.mail import CLIENT_AFTER, CLIENT_BEFORE, Outcome, send_through
 from bench.filters.programs import NotInstalledError
 from bench.filters.results import Plan, Presence, Result, Run
 from bench.filters.servers import SERVERS, Zone
@@ -55,14 +55,17 @@ def measure(directory: Path, plan: Plan) -> Run:
 
     with ThreadPoolExecutor(len(nodes) + 1) as pool:
 
-        def send_mail(patience_seconds: float) -> dict[str, Future[Outcome]]:
+        def send_mail(source: str, patience_seconds: float) -> dict[str, Future[Outcome]]:
             sending = {}
             for name, node in nodes.items():
-                sending[name] = pool.submit(send_through, node, site.inbox, patience_seconds)
+                sending[name] = pool.submit(
+                    send_through, node, source, site.inbox, patience_seconds
+                )
                 time.sleep(_STAGGER_SECONDS)
             return sending
 
-        before = {name: sent.result() for name, sent in send_mail(_FIRST_MAIL_SECONDS).items()}
+        first = send_mail(CLIENT_BEFORE, _FIRST_MAIL_SECONDS)
+        before = {name: sent.result() for name, sent in first.items()}
         servers = _start_servers(directory, Zone(nodes, healthy, plan.transaction_seconds))
         watch = partial(_watch, servers, nodes, healthy[0], plan.max_lag_seconds)
         warm_up, warm_up_lag = watch(time.monotonic(), plan.warm_up_seconds)
@@ -71,7 +74,8 @@ def measure(directory: Path, plan: Plan) -> Run:
             event()
         watching = pool.submit(watch, began, plan.watch_seconds)
         time.sleep(plan.settle_seconds)
-        after = {name: sent.result() for name, sent in send_mail(plan.mail_seconds).items()}
+        second = send_mail(CLIENT_AFTER, plan.mail_seconds)
+        after = {name: sent.result() for name, sent in second.items()}
         answers, lag = watching.result()
 
     if plan.log_directory is not None:

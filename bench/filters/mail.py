@@ -5,7 +5,7 @@ import ssl
 import time
 import uuid
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import closing
+from contextlib import ExitStack, closing
 from dataclasses import dataclass
 from email.message import EmailMessage
 from email.parser import BytesHeaderParser
@@ -14,12 +14,17 @@ from functools import cache
 from pathlib import Path
 
 from bench.filters.programs import CUSTOMER_DOMAIN, SPAM_PHRASE, VIRUS_PATTERN
-from bench.filters.site import SENDER, Node
+from bench.filters.site import Node
 
 RECIPIENT = f"user@{CUSTOMER_DOMAIN}"
+# Real mail comes from many clients. Postfix caches its verdict on a client, so one that had sent
+# mail before the failure could still get through afterwards.
+CLIENT_BEFORE = "203.0.113.25"
+CLIENT_AFTER = "203.0.113.26"
 _AUTHOR = "author@sender.test"
 _CLEAN_TEXT = "The minutes of the meeting are attached."
 _RETRY_SECONDS = 6.0
+_WARM_UP_SECONDS = 60.0
 # How long after the clean message an accepted spam or virus may still arrive.
 _GRACE_SECONDS = 10.0
 
@@ -32,7 +37,7 @@ class Outcome:
     text: str
 
 
-def send_through(node: Node, inbox: Path, patience_seconds: float) -> Outcome:
+def send_through(node: Node, source: str, inbox: Path, patience_seconds: float) -> Outcome:
     """Send a clean message, spam and, if the node has a scanner, a virus.
 
     The node works if the clean message arrives in time and unmarked, spam does not arrive
@@ -46,10 +51,10 @@ def send_through(node: Node, inbox: Path, patience_seconds: float) -> Outcome:
         unwanted["virus"] = _message("See the attachment.", VIRUS_PATTERN + uuid.uuid4().bytes)
     with ThreadPoolExecutor() as pool:
         sending = {
-            kind: pool.submit(_send, node.address, message, deadline)
+            kind: pool.submit(_send, node.address, source, message, deadline)
             for kind, message in unwanted.items()
         }
-        failure = _send(node.address, clean, deadline)
+        failure = _send(node.address, source, clean, deadline)
     if failure is not None:
         return Outcome(False, failure)
     headers = _arrival(inbox, clean, deadline)
@@ -69,7 +74,19 @@ def send_through(node: Node, inbox: Path, patience_seconds: float) -> Outcome:
 def send_clean(node: Node, count: int) -> None:
     """Send clean messages, as ordinary senders do, without asking what becomes of them."""
     for _ in range(count):
-        _send(node.address, _message(_CLEAN_TEXT, b"notes"), time.monotonic() + _GRACE_SECONDS)
+        deadline = time.monotonic() + _GRACE_SECONDS
+        _send(node.address, CLIENT_AFTER, _message(_CLEAN_TEXT, b"notes"), deadline)
+
+
+def warm_up(node: Node, source: str) -> None:
+    """Make each running smtpd process look up a client, as it has after minutes of checks."""
+    with ExitStack() as sessions:
+        # The sessions stay open, so that each gets another process.
+        for _ in range(node.count_processes("smtpd")):
+            client = sessions.enter_context(_connect(node.address, source, _WARM_UP_SECONDS))
+            client.ehlo()
+            client.mail(_AUTHOR)
+            client.rcpt(RECIPIENT)
 
 
 def _message(text: str, attachment: bytes) -> EmailMessage:
@@ -83,12 +100,12 @@ def _message(text: str, attachment: bytes) -> EmailMessage:
     return message
 
 
-def _send(address: str, message: EmailMessage, deadline: float) -> str | None:
+def _send(address: str, source: str, message: EmailMessage, deadline: float) -> str | None:
     """Send a message, and retry as a mail server does; return None or the reason for failure."""
     failure = "timeout"
     while (seconds_left := deadline - time.monotonic()) > 0:
         try:
-            _submit(address, message, seconds_left)
+            _submit(address, source, message, seconds_left)
         except (smtplib.SMTPResponseException, smtplib.SMTPRecipientsRefused) as error:
             is_recipient = isinstance(error, smtplib.SMTPRecipientsRefused)
             code = error.recipients[RECIPIENT][0] if is_recipient else error.smtp_code
@@ -112,8 +129,12 @@ def _send(address: str, message: EmailMessage, deadline: float) -> str | None:
     return failure
 
 
-def _submit(address: str, message: EmailMessage, timeout_seconds: float) -> None:
-    client = smtplib.SMTP(address, 25, "mail.sender.test", timeout_seconds, (SENDER, 0))
+def _connect(address: str, source: str, timeout_seconds: float) -> smtplib.SMTP:
+    return smtplib.SMTP(address, 25, "mail.sender.test", timeout_seconds, (source, 0))
+
+
+def _submit(address: str, source: str, message: EmailMessage, timeout_seconds: float) -> None:
+    client = _connect(address, source, timeout_seconds)
     with closing(client):
         client.ehlo()
         if client.has_extn("starttls"):

@@ -18,6 +18,7 @@ MANUAL = ROOT / "docs/filter-nodes.md"
 CUSTOMER_DOMAIN = "customer.test"
 # The manual exempts one address of this network. Here each DNS server has its own.
 NAME_SERVERS = "198.51.100.0/24"
+RRDNS_SOURCES = ("198.51.100.1", "198.51.100.2", "198.51.100.3")
 # The benchmark's spam and virus are not GTUBE and EICAR, so that the test of a node is
 # independent of the samples that rrdns sends.
 SPAM_PHRASE = "unclaimed lottery winnings"
@@ -132,6 +133,12 @@ def write_backdated(path: Path, text: str) -> None:
     """Write a file for Postfix, which waits until a fresh file is a few seconds old."""
     path.write_text(text)
     os.utime(path, (0, 0))
+
+
+def postmap(path: Path, keys: Sequence[str]) -> None:
+    """Write a lookup table beside main.cf, and build its `hash` file."""
+    write_backdated(path, "".join(f"{key} OK\n" for key in keys))
+    subprocess.run([find("postmap"), "-c", path.parent, f"hash:{path}"], check=True)
 
 
 @cache

@@ -9,7 +9,7 @@ from typing import Any
 import yaml
 
 from bench.failover.contestants import rrdns_command, write_gdnsd, write_powerdns
-from bench.filters.programs import from_manual
+from bench.filters.programs import RRDNS_SOURCES, from_manual
 from bench.filters.site import AGENT_MAX_AGE_SECONDS, Node
 from bench.servers.rrdns import executable
 from bench.servers.world import installed
@@ -84,14 +84,14 @@ SERVERS = (
     _rrdns(
         "rrdns",
         "default: EHLO every 3 s, a transaction without a message every 30 s",
-        source="198.51.100.1",
+        source=RRDNS_SOURCES[0],
         samples=False,
         agent=False,
     ),
     _rrdns(
         "rrdns + samples",
         "also a test recipient, GTUBE, EICAR and the control message",
-        source="198.51.100.2",
+        source=RRDNS_SOURCES[1],
         samples=True,
         agent=False,
     ),
@@ -99,7 +99,7 @@ SERVERS = (
         "rrdns + samples + agent",
         f"also `rrdns-agent` on each node, with `--max-age {AGENT_MAX_AGE_SECONDS}` (default 900),"
         " and `--check check_clamd` behind an after-queue filter",
-        source="198.51.100.3",
+        source=RRDNS_SOURCES[2],
         samples=True,
         agent=True,
     ),

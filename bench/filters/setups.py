@@ -1,12 +1,16 @@
-"""The setups: each builds a node that works, and returns it with the event that befalls it."""
+"""The setups: each builds a node that works, and returns it with the event that befalls it.
+
+An event does only what the real failure does. It reloads Postfix only to apply a bad change to
+main.cf, because a reload also empties the caches that can hide a failure from the checks.
+"""
 
 import threading
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from functools import partial
 
-from bench.filters.mail import RECIPIENT, send_clean
-from bench.filters.programs import NAME_SERVERS, check_clamd, write_backdated
+from bench.filters.mail import RECIPIENT, send_clean, warm_up
+from bench.filters.programs import NAME_SERVERS, RRDNS_SOURCES, check_clamd, postmap
 from bench.filters.resolver import BLOCK_LIST, Fault
 from bench.filters.site import CUSTOMER_SERVER, Daemon, Node, Site, drop_packets
 
@@ -52,14 +56,23 @@ def _postfix(event: Callable[[Node], object] | None = None, **settings: str) -> 
 def _resolver(fault: Fault, **settings: str) -> Build:
     # Postfix's default. The other nodes skip this lookup, which would keep the resolvers busy.
     settings["smtpd_peername_lookup"] = "yes"
+    return _postfix(lambda node: node.resolver.fail(fault), **settings)
 
-    def event(node: Node) -> None:
-        node.resolver.fail(fault)
-        if fault is Fault.ALL_LISTED:
-            # Each smtpd process keeps the block list's answers until it exits.
-            node.reload()
 
-    return _postfix(event, **settings)
+def _block_list_lists_all(site: Site) -> Built:
+    """Each smtpd process caches the list's answers until it exits, after 100 connections.
+
+    On a node with two name servers, nearly every process has looked up both. Here, five servers
+    open about three times as many connections, which would replace the processes that much sooner.
+    """
+    node, fail = _resolver(Fault.ALL_LISTED, max_use="300", **_USES_BLOCK_LIST)(site)
+
+    def event() -> None:
+        for source in RRDNS_SOURCES:
+            warm_up(node, source)
+        fail()
+
+    return node, event
 
 
 def _hang_queue_manager(node: Node) -> None:
@@ -74,15 +87,15 @@ def _greets_after(seconds: int) -> Build:
 
 def _recipient_table(*remaining: str, deleted: bool = False) -> Build:
     def build(site: Site) -> Built:
-        node = site.node(relay_recipient_maps="texthash:$config_directory/recipients")
+        node = site.node(relay_recipient_maps="hash:$config_directory/recipients")
         table = node.postfix.directory / "etc/recipients"
-        write_backdated(table, f"{RECIPIENT} OK\n{_PROBE_RECIPIENT} OK\n")
+        postmap(table, (RECIPIENT, _PROBE_RECIPIENT))
 
         def event() -> None:
-            write_backdated(table, "".join(f"{address} OK\n" for address in remaining))
             if deleted:
-                table.unlink()
-            node.reload()
+                table.with_suffix(".db").unlink()
+            else:
+                postmap(table, remaining)
 
         return node, event
 
@@ -95,6 +108,7 @@ def _tls_required(site: Site) -> Built:
 
 
 def _tls_key_lost(site: Site) -> Built:
+    # Only deleting the file would break nothing yet: running smtpd processes have read the key.
     node, _ = _tls_required(site)
     return node, partial(node.reload, smtpd_tls_chain_files="/nonexistent")
 
@@ -243,11 +257,8 @@ _BROKEN: Mapping[str, tuple[str, Build]] = {
     ),
     "resolver-fails": ("The resolver answers SERVFAIL", _resolver(Fault.SERVFAIL)),
     "resolver-silent": ("The resolver does not respond", _resolver(Fault.SILENT)),
-    "dnsbl-lists-all": (
-        "A DNS block list lists every client",
-        _resolver(Fault.ALL_LISTED, **_USES_BLOCK_LIST),
-    ),
-    "tls-key-lost": ("TLS is required, and the key is missing", _tls_key_lost),
+    "dnsbl-lists-all": ("A DNS block list lists every client", _block_list_lists_all),
+    "tls-key-lost": ("TLS is required, and main.cf names a missing key", _tls_key_lost),
     "postgrey-dead": ("postgrey is dead", _postgrey(dies=True)),
     "milter-removed": (
         "The milter is missing from main.cf",

@@ -20,7 +20,6 @@ from bench.filters import programs
 from bench.filters.resolver import Resolver
 from tools.fences import ROOT
 
-SENDER = "203.0.113.25"
 CUSTOMER_SERVER = "203.0.113.80"
 _NODES = "192.0.2"
 # By default, the agent waits longer than a whole run before it calls mail stuck.
@@ -105,6 +104,10 @@ class Node:
         """Stop the processes of one Postfix service."""
         master = str(self.postfix.process.pid)
         subprocess.run(["pkill", "-STOP", "--parent", master, "--exact", name], check=True)
+
+    def count_processes(self, name: str) -> int:
+        """Return the number of processes of one Postfix service; raises if there is none."""
+        return int(_run("pgrep", "--count", "--parent", str(self.postfix.process.pid), "-x", name))
 
     def occupy(self, count: int) -> None:
         """Open connections that never send anything."""

@@ -28,6 +28,11 @@ def machine() -> str:
     )
 
 
+def is_busy(load_average: float) -> bool:
+    """Return whether other work keeps more than half of the cores busy."""
+    return load_average > (os.cpu_count() or 1) / 2
+
+
 def memory_bytes() -> int:
     """Return the machine's physical memory in bytes."""
     return os.sysconf("SC_PAGE_SIZE") * os.sysconf("SC_PHYS_PAGES")

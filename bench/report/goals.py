@@ -98,8 +98,8 @@ def _failover(rival: str) -> Goal:
 # hold only for one processor, unless the check intervals determine it.
 GOALS: Sequence[Goal] = (
     _removed("rrdns", 12),
-    _removed("rrdns + samples", 28),
-    _removed("rrdns + samples + agent", 32),
+    _removed("rrdns + samples", 27),
+    _removed("rrdns + samples + agent", 31),
     Goal("working nodes that any rrdns removed", "filters.wrongly", 1, digits=0),
     Goal("setups that could not be counted", "filters.excluded", 0, digits=0),
     *map(_failover, ("gdnsd", "gdnsd, 2 s", "PowerDNS", "PowerDNS, 1 s")),

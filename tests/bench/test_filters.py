@@ -1,5 +1,7 @@
 """The scenario `filters`: its counting rules, its tables, and a short run with real nodes."""
 
+from dataclasses import replace
+
 import pytest
 from support.machines.programs import require_namespaces, require_program
 
@@ -91,11 +93,15 @@ def test_a_run_on_an_overloaded_machine_says_so():
 
 
 @pytest.mark.slow
-def test_a_short_run_with_real_nodes():
+def test_a_short_run_with_real_nodes(tmp_path):
     for program in ("postfix", "rspamd", "gdnsd", "pdns_server", "nft", "unshare"):
         require_program(program)
     require_namespaces()
-    results = measure(QUICK).results
+    setups = (*QUICK.setups, "dnsbl-lists-all")
+    results = measure(replace(QUICK, setups=setups, log_directory=str(tmp_path))).results
+    # A reload would empty the caches that hide a failure from the checks.
+    logs = {name: (tmp_path / f"postfix-{name}.log").read_text() for name in setups}
+    assert [name for name, log in logs.items() if ": reload " in log] == []
     assert {name: (result.mail, result.excluded) for name, result in results.items()} == {
         "postfix-dead": ("connection refused", None),
         "table-partial": ("rejected (550)", None),
@@ -103,7 +109,10 @@ def test_a_short_run_with_real_nodes():
         "rspamd-dead-421": ("deferred (421)", None),
         "rspamd-dead-open": ("spam is delivered", None),
         "rspamd": ("delivered and filtered", None),
+        "dnsbl-lists-all": ("rejected (554)", None),
     }
+    # Whether rrdns sees this failure depends on which smtpd process gets its check.
+    del results["dnsbl-lists-all"]
     removed_by = {
         name: [server for server, seen in result.servers.items() if seen.absent_since is not None]
         for name, result in results.items()

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from bench.measure.machine import machine, version_in
+from bench.measure.machine import is_busy, machine, version_in
 from bench.report.chart import chart, full_scale
 from bench.report.explanations import EXPLANATIONS
 from bench.report.goals import GOALS, Goal, Verdict, outcomes
@@ -192,6 +192,11 @@ def test_a_bar_is_as_long_as_its_value_and_one_far_above_the_rest_is_broken() ->
 def test_bars_of_one_size_are_all_whole() -> None:
     assert full_scale({"a": 3.0, "b": 3.5}) == 3.5
     assert full_scale({"a": 3.0}) == 3.0
+
+
+def test_a_machine_is_busy_above_half_of_its_cores(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("os.cpu_count", lambda: 4)
+    assert [is_busy(load) for load in (0.0, 2.0, 2.1)] == [False, False, True]
 
 
 def test_the_machine_is_described_without_its_host_name() -> None:
