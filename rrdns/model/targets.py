@@ -299,6 +299,7 @@ class Memory(NamedTuple):
       those that it took last time.
     - `control` is True once it has accepted the control message, False if it has only refused it.
     - `null_sender` and `postmaster` are True once it has accepted these in the default check.
+    - `recipient` is True once it has accepted a configured recipient in a check without messages.
     - The other fields hold its latest reply if that refused the postmaster, the end of the pause,
       and the times of the recent refusals (monotonic seconds).
     """
@@ -308,14 +309,15 @@ class Memory(NamedTuple):
     control: bool | None = None
     null_sender: bool = False
     postmaster: bool = False
+    recipient: bool = False
     postmaster_refusal: "ProbeResult | None" = None
     postmaster_paused_until: float = float("-inf")
     postmaster_refused_at: tuple[float, ...] = ()
 
     @property
     def accepted_before(self) -> list[str]:
-        """Which of "control" and "postmaster" the target has accepted."""
-        return [name for name in (CONTROL, "postmaster") if getattr(self, name)]
+        """Which of "control", "postmaster" and "recipient" the target has accepted."""
+        return [name for name in (CONTROL, "postmaster", "recipient") if getattr(self, name)]
 
     def unpaused(self) -> "Memory":
         """Return the memory of a target that is asked for the postmaster at its next check."""
@@ -329,6 +331,14 @@ class Envelope(NamedTuple):
     recipient: str
 
 
+class PauseCause(StrEnum):
+    """Why a check stopped sending fresh spellings to a target."""
+
+    SLOW = "slow"
+    REFUSED = "refused"
+    RATE_LIMITED = "rate_limited"
+
+
 class Spellings(NamedTuple):
     """How a target treats fresh spellings of one check's `envelope`; see `health/spellings.py`.
 
@@ -336,6 +346,7 @@ class Spellings(NamedTuple):
       `usual_seconds`.
     - `usual_bits` selects the usual spelling; 0 is the configured one.
     - It gets no trial before `paused_until` (monotonic seconds). `pauses` counts the recent pauses.
+    - `pause_cause` is for the log, and is not saved.
     """
 
     envelope: Envelope
@@ -344,6 +355,7 @@ class Spellings(NamedTuple):
     usual_bits: int = 0
     pauses: int = 0
     paused_until: float = float("-inf")
+    pause_cause: PauseCause | None = None
 
 
 @dataclass(frozen=True, slots=True)
