@@ -50,6 +50,8 @@ mail.example.net. A {PARTNER}
 25.113.0.203.in-addr.arpa. PTR mail.example.net.
 53.100.51.198.in-addr.arpa. PTR ns1.example.com.
 53.113.0.203.in-addr.arpa. PTR ns2.example.com.
+25.113.0.203.zen.spamhaus.org. A 127.255.255.254
+{".".join(reversed(BLOCKED.split(".")))}.zen.spamhaus.org. A 127.0.0.4
 $ORIGIN example.com.
 @ MX 10 mx1
 office MX 10 mx1
@@ -133,6 +135,9 @@ def follow_the_recipe(nodes: Gateway, page: Snippets) -> None:
     nodes.append("/etc/exim4/update-exim4.conf.conf", f"dc_relay_domains='{exim}'\n")
     for acl in nodes.machine.path("/etc/exim4").glob("*.acl"):
         acl.write_text(page.exempt(acl.read_text()))
+    direct, behind_postscreen = re.findall(r"`(postconf -P [^`]*)`", MANUAL.read_text())
+    nodes.shell(direct.replace("smtp/", f"{NODES['amavis']}:25/"))
+    nodes.shell(behind_postscreen)
     nodes.shell(page.postfix_commands)
     nodes.shell(f"systemctl restart {FILTERS} exim4")
     nodes.wait_until_listening()
@@ -220,6 +225,33 @@ def test_a_node_with_its_own_samples_keeps_the_other_settings(tmp_path: Path) ->
 def test_customers_mail_is_treated_as_before(nodes: Gateway) -> None:
     assert treatment(nodes) == POLICY
     assert nodes.send(BLOCKED, (NODES["rspamd"], 25), message("the budget")) == 521
+
+
+def test_max_use_is_added_to_the_other_options_of_smtpd(nodes: Gateway) -> None:
+    for service, option in (
+        ("smtpd/pass", "smtpd_milters"),
+        (f"{NODES['amavis']}:25/inet", "smtpd_proxy_filter"),
+    ):
+        options = nodes.shell(f"postconf -P {service}")
+        assert f"{service}/max_use = 5\n" in options
+        assert f"{service}/{option} = " in options
+
+
+def test_a_block_list_rejects_only_with_the_named_return_codes(nodes: Gateway) -> None:
+    (rule,) = re.findall(r"`(reject_rbl_client [^`]*)`", MANUAL.read_text())
+    service = f"{NODES['amavis']}:25/inet/smtpd_client"
+    rules, limit = f"{service}_restrictions", f"{service}_connection_rate_limit"
+    # Attempts that come before the reload must not use up the client's rate limit.
+    nodes.shell(f"postconf -P '{rules}={rule.replace(' ', ',')}' {limit}=0; postfix reload")
+
+    def code(client: str) -> int:
+        return nodes.send(client, (NODES["amavis"], 25), message("the budget"))
+
+    try:
+        wait_until(lambda: code(BLOCKED) == 554, DEADLINE_SECONDS, "a listed client is rejected")
+        assert code(PARTNER) == 250
+    finally:
+        nodes.shell(f"postconf -PX {rules} {limit}; postfix reload")
 
 
 def test_the_checks_pass_and_leave_nothing_behind(nodes: Gateway, probe) -> None:
