@@ -207,14 +207,15 @@ class Watcher:
     @staticmethod
     async def _in_thread(function: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> T:
         """Run a file system call in a thread; if it hangs, log a warning and keep waiting."""
-        result = asyncio.ensure_future(run_in_thread(function, *args, **kwargs))
-        done, _ = await asyncio.wait({result}, timeout=_HANGS_SECONDS)
-        if not done:
-            _log.warning(
-                "event=watch_failed: a disk is not responding; its files will be checked for"
-                " changes when it recovers"
-            )
-        return await result
+        text = (
+            "event=watch_failed: a disk is not responding; its files will be checked for changes"
+            " when it recovers"
+        )
+        warning = asyncio.get_running_loop().call_later(_HANGS_SECONDS, _log.warning, text)
+        try:
+            return await run_in_thread(function, *args, **kwargs)
+        finally:
+            warning.cancel()
 
     async def _reload_if_changed(
         self, some: Stamps | None = None, *, stirred: bool = False

@@ -196,10 +196,14 @@ class SharedCache(Generic[Key, Value]):
         task = self._tasks.get(key)
         if task is None:
             task = self._tasks[key] = asyncio.create_task(self._work_out(key))
+            # If all callers have been cancelled, a failure concerns nobody: mark it as handled.
+            task.add_done_callback(lambda done: done.cancelled() or done.exception())
             if len(self._tasks) > _REMEMBERED:
                 self._tasks.popitem(last=False)
-        # Cancelling one caller must not cancel the task that other callers await.
-        return await asyncio.shield(task)
+        if not task.done():
+            # Unlike `await task`, this does not cancel the task of the other callers with this one.
+            await asyncio.wait([task])
+        return task.result()
 
 
 def system_resolvers(file: str = "/etc/resolv.conf") -> tuple[Endpoint, ...]:

@@ -222,8 +222,9 @@ class Membership:
             # moves them to a new lease.
             raise group.exceptions[0] from None
         except asyncio.CancelledError:
+            # No shield: a second cancellation closes the connection, which ends the call anyway.
             with contextlib.suppress(EtcdError):
-                await asyncio.shield(etcd.revoke(lease))
+                await etcd.revoke(lease)
             raise
 
     async def _keep_renewing(self, etcd: Etcd, lease: int) -> None:

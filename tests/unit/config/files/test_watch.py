@@ -3,6 +3,7 @@
 import asyncio
 import os
 import shutil
+import threading
 from collections.abc import AsyncIterator, Sequence
 from contextlib import asynccontextmanager, suppress
 from pathlib import Path
@@ -326,3 +327,21 @@ async def test_a_refused_reload_is_tried_again_without_an_event(
         stage.good = True
         await stage.next()
     assert stage.active_stamps == stage.stamps()
+
+
+async def test_a_stopped_watcher_leaves_no_task_that_could_fail_unhandled() -> None:
+    has_begun, is_over = threading.Event(), threading.Event()
+
+    def hangs() -> None:
+        has_begun.set()
+        is_over.wait(DEADLINE_SECONDS)
+        raise OSError("the disk is gone")
+
+    before = asyncio.all_tasks()
+    watching = asyncio.create_task(Watcher._in_thread(hangs))
+    await asyncio.to_thread(has_begun.wait, DEADLINE_SECONDS)
+    watching.cancel()
+    await asyncio.wait([watching])
+    left = asyncio.all_tasks() - before
+    is_over.set()
+    assert left == set()

@@ -4,6 +4,7 @@ import asyncio
 
 import pytest
 from support.servers.fake_resolver import fake_resolver
+from support.waiting import until
 
 from rrdns.dns.client import resolver as asker_module
 from rrdns.dns.client.replies import records
@@ -17,6 +18,7 @@ from rrdns.dns.client.resolver import (
 from rrdns.model.endpoints import Endpoint
 from rrdns.model.names import from_text
 from rrdns.model.rrtypes import MX, SERVFAIL
+from rrdns.process import task_watch
 
 HOST = from_text("mx.test.")
 
@@ -111,3 +113,29 @@ async def test_concurrent_callers_share_one_call() -> None:
     shared = SharedCache(work_out)
     assert await asyncio.gather(*map(shared.get, "aab")) == ["A", "A", "B"]
     assert worked == ["a", "b"]
+
+
+async def test_a_shared_lookup_may_fail_after_its_callers_were_cancelled(
+    monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
+) -> None:
+    monkeypatch.setattr(task_watch, "_GRACE_SECONDS", 0.01)
+    has_begun, is_silent = asyncio.Event(), asyncio.Event()
+
+    async def look_up(_: str) -> None:
+        has_begun.set()
+        await is_silent.wait()
+        raise ResolverUnavailableError("silent")
+
+    shared, watch = SharedCache(look_up), task_watch.TaskWatch()
+    with watch.installed():
+        caller = asyncio.create_task(shared.get("a"))
+        await has_begun.wait()
+        # Failures are reported in order, so this one marks the end.
+        last = asyncio.create_task(look_up("b"), name="last")
+        caller.cancel()
+        await asyncio.wait([caller])
+        is_silent.set()
+        await until(lambda: last.get_name() in " ".join(watch.troubles()))
+    assert (len(watch.troubles()), len(caplog.records)) == (1, 1)
+    with pytest.raises(ResolverUnavailableError):
+        await shared.get("a")

@@ -326,3 +326,23 @@ async def test_a_wake_up_that_was_not_written_is_written_later(
         await until(lambda: not one.connected, "ns1 has lost its connection")
         monkeypatch.undo()
         await until(lambda: heard.wakes == [TARGET], "the wake-up arrives")
+
+
+async def test_a_member_that_is_cancelled_twice_leaves_no_task_that_could_fail_unhandled(
+    etcd: EtcdServer, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    revoking: list[asyncio.Task[None] | None] = []
+
+    async def hangs(_etcd: Etcd, _lease: int) -> None:
+        revoking.append(asyncio.current_task())
+        await asyncio.Event().wait()
+
+    monkeypatch.setattr(Etcd, "revoke", hangs)
+    membership = Membership(_settings(etcd, "/twice/"), "ns1", "0.2.0", Heard())
+    running = asyncio.create_task(membership.run())
+    await until(lambda: membership.connected)
+    running.cancel()
+    await until(lambda: revoking)
+    running.cancel()
+    await asyncio.wait([running])
+    assert all(task.done() for task in revoking)
