@@ -317,6 +317,21 @@ groups:
             distorted.
           runbook: docs/troubleshooting.md#the-checks-do-not-work
 
+      - alert: RrdnsInternalFault
+        # Health checks that give no results at all have their own alerts.
+        expr: >-
+          rrdns_server_problems{kind="internal"} > 0 or rrdns_server_problems{kind="checks"} > 0
+          unless on (instance) (rrdns_checks_blind == 1 or rrdns_probe_age_seconds > 120)
+        for: 3m
+        labels: {severity: page}
+        annotations:
+          summary: "{{ $labels.instance }} has an internal fault"
+          description: >-
+            A part of rrdns has stopped working, so its answers may no longer follow the health
+            checks or the configuration. `rrdns status` on that server names the fault, and its log
+            has the cause.
+          runbook: docs/troubleshooting.md#the-server-has-an-internal-fault
+
       - alert: RrdnsReloadFailed
         expr: rrdns_config_last_reload_successful == 0
         for: 5m
@@ -488,6 +503,7 @@ groups:
 
       - alert: RrdnsDelegationBroken
         expr: rrdns_delegation_problem == 1
+        for: 3m
         labels: {severity: page}
         annotations:
           summary: "The delegation of {{ $labels.name }} is broken: {{ $labels.code }}"
@@ -536,7 +552,7 @@ groups:
 
       - alert: RrdnsOtherServerSilent
         expr: rrdns_other_server_state{state="silent"} == 1
-        for: 20s
+        for: 3m
         labels: {severity: page}
         annotations:
           summary: "The name server {{ $labels.server }} does not answer"
@@ -634,6 +650,29 @@ groups:
           description: "The server's log names the key file and gives the remedy."
           runbook: docs/dnssec.md#when-something-is-wrong
 
+      - alert: RrdnsOwnZoneFails
+        expr: rrdns_server_problems{kind="signing"} > 0
+        for: 5m
+        labels: {severity: page}
+        annotations:
+          summary: >-
+            {{ $labels.instance }} lacks a DNSSEC key for one of your zones, MX names or profiles
+          description: >-
+            That server answers SERVFAIL for the name, or gives answers that do not validate. `rrdns
+            status` there names the key and the remedy.
+          runbook: docs/troubleshooting.md#a-zone-lacks-its-dnssec-key
+
+      - alert: RrdnsKeyProblem
+        expr: rrdns_server_problems{kind="key"} > 0
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.instance }} has a problem with a DNSSEC key"
+          description: >-
+            A customer's hosted zone may get SERVFAIL, or a zone is not signed yet, or a key file
+            needs attention. `rrdns status` on that server names the zone and the remedy.
+          runbook: docs/troubleshooting.md#a-zone-lacks-its-dnssec-key
+
       - alert: RrdnsCertificateInvalid
         expr: rrdns_certificate_invalid == 1
         for: 2m
@@ -661,10 +700,24 @@ groups:
           runbook: docs/dnssec.md#dane
 
       - alert: RrdnsGone
-        expr: up{job="rrdns"} == 0
+        # While another instance is up, this waits two more minutes, to allow for a reboot.
+        expr: >-
+          up{job="rrdns"} == 0 unless (max_over_time(up{job="rrdns"}[2m]) == 1 and on (job)
+          up{job="rrdns"} == 1)
         for: 1m
         labels: {severity: page}
         annotations:
           summary: "{{ $labels.instance }} cannot be scraped"
           description: "rrdns is down, or Prometheus cannot reach the address in server.http."
           runbook: docs/troubleshooting.md#rrdns-does-not-start
+
+      - alert: RrdnsTargetFlapping
+        # Four outages or restarts in half an hour; a restart may fall between two scrapes.
+        expr: changes(up{job="rrdns"}[30m]) > 7 or changes(rrdns_start_time_seconds[30m]) > 3
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.instance }} keeps restarting, or its scrapes keep failing"
+          description: >-
+            Each failed scrape restarts the delay of that server's other alerts, so they may never
+            fire. Run `rrdns status` there. Then look for a crash loop, overload or packet loss.
+          runbook: docs/troubleshooting.md#scrapes-fail-now-and-then

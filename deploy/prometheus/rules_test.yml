@@ -8,9 +8,9 @@ tests:
     interval: 1m
     input_series:
       - series: rrdns_delegation_problem{job="rrdns", instance="ns1:9353", name="mx1.example.com", code="not-delegated"}
-        values: _x3 1x5
+        values: _ _ 1x5
     alert_rule_test:
-      - {eval_time: 2m, alertname: RrdnsDelegationBroken, exp_alerts: []}
+      - {eval_time: 4m, alertname: RrdnsDelegationBroken, exp_alerts: []}
       - eval_time: 5m
         alertname: RrdnsDelegationBroken
         exp_alerts:
@@ -416,8 +416,8 @@ tests:
               summary: "The name server 203.0.113.53:53 gives different answers from ns1:9353: 192.0.2.12"
               description: "One of the two servers may have missed an override or a reload, or may lack a key. `rrdns compare` on ns1:9353 shows what differs."
               runbook: docs/other-servers.md#what-goes-wrong
-      - {eval_time: 1m, alertname: RrdnsOtherServerSilent, exp_alerts: []}
-      - eval_time: 3m
+      - {eval_time: 4m, alertname: RrdnsOtherServerSilent, exp_alerts: []}
+      - eval_time: 5m
         alertname: RrdnsOtherServerSilent
         exp_alerts:
           - exp_labels: {severity: page, job: rrdns, instance: "ns1:9353", server: "203.0.113.54:53", state: silent}
@@ -891,3 +891,145 @@ tests:
               summary: "server3 (192.0.2.31): the agent check has a warning"
               description: "The warning does not remove the node from DNS. Until its cause is fixed, ns1:9353 may not notice if the node fails. `rrdns status` shows the details."
               runbook: docs/troubleshooting.md#a-check-has-a-warning
+
+  - name: a key problem is a ticket, and hides no later fault
+    interval: 1m
+    input_series:
+      - series: rrdns_server_problems{job="rrdns", instance="ns1:9353", kind="key"}
+        values: 1x20
+      - series: rrdns_server_problems{job="rrdns", instance="ns1:9353", kind="internal"}
+        values: 0x9 1x10
+      - series: rrdns_server_problems{job="rrdns", instance="ns1:9353", kind="signing"}
+        values: 0x9 1x10
+      # The problems of ns2 pass, or have another alert.
+      - series: rrdns_server_problems{job="rrdns", instance="ns2:9353", kind="internal"}
+        values: 0 1 1 1 0x16
+      - series: rrdns_server_problems{job="rrdns", instance="ns2:9353", kind="signing"}
+        values: 1x4 0x15
+      - series: rrdns_server_problems{job="rrdns", instance="ns2:9353", kind="key_file"}
+        values: 1x20
+    alert_rule_test:
+      - {eval_time: 4m, alertname: RrdnsKeyProblem, exp_alerts: []}
+      - eval_time: 5m
+        alertname: RrdnsKeyProblem
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: rrdns, instance: "ns1:9353", kind: key}
+            exp_annotations:
+              summary: "ns1:9353 has a problem with a DNSSEC key"
+              description: "A customer's hosted zone may get SERVFAIL, or a zone is not signed yet, or a key file needs attention. `rrdns status` on that server names the zone and the remedy."
+              runbook: docs/troubleshooting.md#a-zone-lacks-its-dnssec-key
+      - {eval_time: 3m, alertname: RrdnsInternalFault, exp_alerts: []}
+      - {eval_time: 12m, alertname: RrdnsInternalFault, exp_alerts: []}
+      - eval_time: 13m
+        alertname: RrdnsInternalFault
+        exp_alerts:
+          - exp_labels: {severity: page, job: rrdns, instance: "ns1:9353", kind: internal}
+            exp_annotations:
+              summary: "ns1:9353 has an internal fault"
+              description: "A part of rrdns has stopped working, so its answers may no longer follow the health checks or the configuration. `rrdns status` on that server names the fault, and its log has the cause."
+              runbook: docs/troubleshooting.md#the-server-has-an-internal-fault
+      - {eval_time: 4m, alertname: RrdnsOwnZoneFails, exp_alerts: []}
+      - {eval_time: 14m, alertname: RrdnsOwnZoneFails, exp_alerts: []}
+      - eval_time: 15m
+        alertname: RrdnsOwnZoneFails
+        exp_alerts:
+          - exp_labels: {severity: page, job: rrdns, instance: "ns1:9353", kind: signing}
+            exp_annotations:
+              summary: "ns1:9353 lacks a DNSSEC key for one of your zones, MX names or profiles"
+              description: "That server answers SERVFAIL for the name, or gives answers that do not validate. `rrdns status` there names the key and the remedy."
+              runbook: docs/troubleshooting.md#a-zone-lacks-its-dnssec-key
+
+  - name: a fault of the health checks pages once
+    interval: 1m
+    input_series:
+      - series: rrdns_server_problems{job="rrdns", instance="ns1:9353", kind="checks"}
+        values: 1x10
+      - series: rrdns_server_problems{job="rrdns", instance="ns2:9353", kind="checks"}
+        values: 1x10
+      - series: rrdns_checks_blind{job="rrdns", instance="ns2:9353"}
+        values: 1x10
+      - series: rrdns_server_problems{job="rrdns", instance="ns3:9353", kind="checks"}
+        values: 1x10
+      - series: rrdns_probe_age_seconds{job="rrdns", instance="ns3:9353", node="server1", role="primary", address="192.0.2.11", port="25"}
+        values: 10+60x10
+    alert_rule_test:
+      - eval_time: 3m
+        alertname: RrdnsInternalFault
+        exp_alerts:
+          - exp_labels: {severity: page, job: rrdns, instance: "ns1:9353", kind: checks}
+            exp_annotations:
+              summary: "ns1:9353 has an internal fault"
+              description: "A part of rrdns has stopped working, so its answers may no longer follow the health checks or the configuration. `rrdns status` on that server names the fault, and its log has the cause."
+              runbook: docs/troubleshooting.md#the-server-has-an-internal-fault
+
+  - name: an upgrade and a reboot of one name server, and then the loss of the other
+    interval: 15s
+    input_series:
+      - series: up{job="rrdns", instance="ns1:9353"}
+        values: 1x7 0 1x10 0x9 1x60
+      - series: rrdns_start_time_seconds{job="rrdns", instance="ns1:9353"}
+        values: 100x7 _ 200x10 _ _ _ _ _ _ _ _ _ _ 300x60
+      - series: up{job="rrdns", instance="ns2:9353"}
+        values: 1x39 0x50
+    alert_rule_test:
+      - {eval_time: 6m, alertname: RrdnsGone, exp_alerts: []}
+      - {eval_time: 7m, alertname: RrdnsGone, exp_alerts: []}
+      - {eval_time: 12m, alertname: RrdnsGone, exp_alerts: []}
+      - eval_time: 13m
+        alertname: RrdnsGone
+        exp_alerts:
+          - exp_labels: {severity: page, job: rrdns, instance: "ns2:9353"}
+            exp_annotations:
+              summary: "ns2:9353 cannot be scraped"
+              description: "rrdns is down, or Prometheus cannot reach the address in server.http."
+              runbook: docs/troubleshooting.md#rrdns-does-not-start
+      - {eval_time: 13m, alertname: RrdnsTargetFlapping, exp_alerts: []}
+
+  - name: all name servers are gone
+    interval: 15s
+    input_series:
+      - series: up{job="rrdns", instance="ns1:9353"}
+        values: 1x7 0x20
+      - series: up{job="rrdns", instance="ns2:9353"}
+        values: 1x7 0x20
+    alert_rule_test:
+      - {eval_time: 2m, alertname: RrdnsGone, exp_alerts: []}
+      - eval_time: 3m
+        alertname: RrdnsGone
+        exp_alerts:
+          - exp_labels: {severity: page, job: rrdns, instance: "ns1:9353"}
+            exp_annotations:
+              summary: "ns1:9353 cannot be scraped"
+              description: "rrdns is down, or Prometheus cannot reach the address in server.http."
+              runbook: docs/troubleshooting.md#rrdns-does-not-start
+          - exp_labels: {severity: page, job: rrdns, instance: "ns2:9353"}
+            exp_annotations:
+              summary: "ns2:9353 cannot be scraped"
+              description: "rrdns is down, or Prometheus cannot reach the address in server.http."
+              runbook: docs/troubleshooting.md#rrdns-does-not-start
+
+  - name: lost scrapes, and a crash loop that no scrape meets
+    interval: 1m
+    input_series:
+      - series: up{job="rrdns", instance="ns1:9353"}
+        values: 1 1 0 1 1 0 1 1 0 1 1 0 1 1 0 1x40
+      - series: up{job="rrdns", instance="ns2:9353"}
+        values: 1x55
+      - series: rrdns_start_time_seconds{job="rrdns", instance="ns2:9353"}
+        values: 100+60x12 820x40
+    alert_rule_test:
+      - {eval_time: 3m, alertname: RrdnsTargetFlapping, exp_alerts: []}
+      - eval_time: 12m
+        alertname: RrdnsTargetFlapping
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: rrdns, instance: "ns1:9353"}
+            exp_annotations:
+              summary: "ns1:9353 keeps restarting, or its scrapes keep failing"
+              description: "Each failed scrape restarts the delay of that server's other alerts, so they may never fire. Run `rrdns status` there. Then look for a crash loop, overload or packet loss."
+              runbook: docs/troubleshooting.md#scrapes-fail-now-and-then
+          - exp_labels: {severity: ticket, job: rrdns, instance: "ns2:9353"}
+            exp_annotations:
+              summary: "ns2:9353 keeps restarting, or its scrapes keep failing"
+              description: "Each failed scrape restarts the delay of that server's other alerts, so they may never fire. Run `rrdns status` there. Then look for a crash loop, overload or packet loss."
+              runbook: docs/troubleshooting.md#scrapes-fail-now-and-then
+      - {eval_time: 45m, alertname: RrdnsTargetFlapping, exp_alerts: []}

@@ -15,6 +15,7 @@ from rrdns.service.component import Component
 from rrdns.service.publisher import Publisher
 from rrdns.store.saver import Saver
 from rrdns.store.verdicts import VerdictFile
+from rrdns.web.troubles import Trouble, TroubleKind
 from rrdns.web.words import since_text
 
 _FIRST_ROUND_SECONDS = 5.0
@@ -92,11 +93,12 @@ class NodeChecks(Component):
         return None if self._saver is None else await self._saver.save_within(_DISK_SECONDS)
 
     def troubles(self) -> Iterable[str]:
-        """Yield the errors that prevent health checks from running; down nodes are not listed."""
-        yield from self.checks.troubles()
+        """Return the errors that prevent health checks from running; down nodes are not listed."""
+        lines = list(self.checks.troubles())
         if blind := self.checks.blind:
             since = time.time() - (time.monotonic() - blind.since)
-            yield f"no node can be checked {since_text(since, time.time())}: {blind.why}"
+            lines.append(f"no node can be checked {since_text(since, time.time())}: {blind.why}")
+        return [Trouble.of(TroubleKind.CHECKS, line) for line in lines]
 
     def _watch(self, *, is_reload: bool) -> None:
         index = self._publisher.index

@@ -39,7 +39,10 @@ class Component(Protocol):
         return
 
     def troubles(self) -> Iterable[str]:
-        """Return a line for each fault of this component; any line makes `/healthz` fail."""
+        """Return a line for each fault of this component; any line makes `/healthz` fail.
+
+        A line that lasts sends a page, unless it is a `web.troubles.Trouble` of a milder kind.
+        """
         return ()
 
     def state_files(self) -> Iterable[StateFileProblem]:

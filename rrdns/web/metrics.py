@@ -17,6 +17,7 @@ from rrdns.web.check_results import CHECK_FAMILIES
 from rrdns.web.metric_family import TARGET, Family, Rows, Scrape, from_feature, single
 from rrdns.web.source_metrics import SOURCE_FAMILIES
 from rrdns.web.state_files import STATE_FILE_FAMILIES
+from rrdns.web.troubles import TroubleKind, kind_of
 from rrdns.web.view import TargetUse, View, is_flapping, selections
 
 # The counters for these failure reasons are exported from the start, with the value 0. The counter
@@ -47,6 +48,11 @@ def _build_info(scrape: Scrape) -> Rows:
 
 def _config_info(scrape: Scrape) -> Rows:
     yield (scrape.view.config.sha256,), 1
+
+
+def _server_problems(scrape: Scrape) -> Rows:
+    kinds = [kind_of(line) for line in scrape.view.troubles]
+    return (((str(kind),), kinds.count(kind)) for kind in TroubleKind)
 
 
 def _leads(scrape: Scrape) -> Rows:
@@ -136,6 +142,8 @@ FAMILIES: tuple[Family, ...] = (
            ("version", "executor"), _build_info),
     Family("rrdns_start_time_seconds", "gauge", "When the server started, in unix seconds.",
            (), single(lambda view: view.started_at)),
+    Family("rrdns_server_problems", "gauge", "Problems that make /healthz fail, by kind.",
+           ("kind",), _server_problems),
     Family("rrdns_dns_requests_total", "counter", "DNS queries received.",
            ("proto", "family", "type"), lambda scrape: scrape.view.traffic.requests.items()),
     Family("rrdns_dns_responses_total", "counter",

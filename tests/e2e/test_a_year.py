@@ -1,8 +1,8 @@
 """A year of operation by the manual's commands, in which every customer's MX answer validates.
 
-`lab.check()` follows every step and every jump of the clock. Only a server that returns with old
-data may give other answers, and its status must then name the remedy. The secondaries take none of
-its old records.
+`lab.check()` follows every step and every jump of the clock, and also requires that `/healthz`
+passes. Only a server that returns with old data may give other answers, and its status must then
+name the remedy. The secondaries take none of its old records.
 """
 
 from pathlib import Path

@@ -9,6 +9,7 @@ from pathlib import Path
 
 import pytest
 from support.machines.netns import Namespace, namespace
+from support.servers.forking import prelude, without_alert_delay
 from support.servers.nsd import nsd
 from support.servers.resolvers import UNBOUND, resolver
 from support.servers.serving import nodes_at, rrdns, serving
@@ -98,7 +99,8 @@ def lab(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Lab]:
         lab = Lab(inside, directory)
         stack.enter_context(nsd(inside, directory / "root", ROOT[:1], {".": ROOT_ZONE}))
         stack.enter_context(nodes_at({"filter1": [f"{NODE}:25"]}, directory, inside.command()))
-        stack.enter_context(serving(lab.path, prefix=inside.command()))
+        prefix = inside.command(*prelude(without_alert_delay("RrdnsDelegationBroken")))
+        stack.enter_context(serving(lab.path, prefix=prefix))
         yield lab
 
 

@@ -12,7 +12,7 @@ import pytest
 from support.machines.netns import namespace
 from support.machines.processes import background
 from support.machines.programs import require_program
-from support.servers.forking import with_constants
+from support.servers.forking import prelude, without_alert_delay
 from support.servers.nsd import nsd
 from support.servers.serving import nodes_at, rrdns, serving
 from support.waiting import wait_until
@@ -30,8 +30,11 @@ dns.example.test. A {PARENT}
 """
 PARENT_ZONE = f"{SOA}@ NS dns\ndns A {PARENT}\n@ MX 10 mx1\n@ MX 20 mx2\n"
 PLAIN_RECORDS = [f"{name}.example.test. IN A {address}" for name, address in NODES.items()]
-# An alert that has fired would otherwise last for a minute after its cause has gone.
-SHORT_CALM = with_constants({"rrdns.features.alerts.lifecycle.CALM_SECONDS": 1.0})
+# The alert would otherwise wait for three minutes, and last for one after its cause has gone.
+QUICK_ALERT = prelude(
+    f"{without_alert_delay('RrdnsDelegationBroken')}\n"
+    "sys.modules['rrdns.features.alerts.lifecycle'].CALM_SECONDS = 1.0"
+)
 # Without a cache, a change in the parent zone is visible at once.
 UNBOUND = f"""\
 server:
@@ -65,7 +68,7 @@ class Deployment:
         """Start or restart a name server."""
         self.servers[name].close()
         path = self.directory / name / "rrdns.yaml"
-        self.servers[name].enter_context(serving(path, prefix=self.space.command(*SHORT_CALM)))
+        self.servers[name].enter_context(serving(path, prefix=self.space.command(*QUICK_ALERT)))
 
     def publish(self, records):
         """Restart the parent's name server with these records."""

@@ -1,4 +1,7 @@
-"""No routine job of docs/operations.md sends a page or makes the status critical."""
+"""No routine job of docs/operations.md sends a page, or makes the status critical.
+
+A name server's reboot sends no page either. `/healthz` never fails.
+"""
 
 import asyncio
 import json
@@ -14,7 +17,7 @@ import pytest
 import yaml
 from support.machines.programs import require_program
 from support.servers.forking import RRDNS
-from support.servers.go_live import DOCS, Installation, block, installation
+from support.servers.go_live import DOCS, SERVERS, Installation, block, installation
 from support.waiting import until
 
 _, *_SECTIONS = re.split(r"^## ", (DOCS / "operations.md").read_text(), flags=re.MULTILINE)
@@ -163,6 +166,31 @@ async def upgrade(site: Installation, _text: str) -> None:
     await site.servers[1].run("node", "undrain", "filter2", "--wait")
 
 
+async def reboot_name_server(site: Installation) -> None:
+    """Keep the second server off until its peer and the delegation monitor have both missed it."""
+    first, second = site.servers
+    for server in site.servers:
+        server.real_delays.touch()
+    await second.power_off()
+    await site.until(
+        lambda status: (
+            [one["state"] for one in status["other_servers"]] == ["silent"]
+            and status["delegation"]["state"] == "broken"
+        ),
+        "the absence of the second server",
+        first,
+    )
+    await second.start()
+    await site.until(
+        lambda status: (
+            [one["state"] for one in status["other_servers"]] == ["same"]
+            and status["delegation"]["state"] == "ok"
+        ),
+        "the return of the second server",
+    )
+    await site.until_returned(*ALL)
+
+
 JOBS = {
     "Drain a node": drain,
     "Reset a node": reset,
@@ -188,9 +216,12 @@ async def test_no_routine_job_pages(tmp_path: Path) -> None:
         for title, job in JOBS.items():
             await job(site, SECTIONS[title])
             await site.until_returned(*ALL)
-            pages = [page for server in site.servers for page in server.pages]
-            assert (pages, site.critical) == ([], set()), title
+            assert (site.pages, site.critical, site.unhealthy) == ([], set(), set()), title
         await site.until(lambda status: status["delegation"]["state"] == "ok", "the delegation")
+        await reboot_name_server(site)
+        silent = f"the name server {SERVERS['ns2']}:53 does not answer"
+        assert (site.pages, site.critical, site.unhealthy) == ([], {silent}, set())
+        site.critical.clear()
         history = await site.servers[0].run("history")
         assert re.findall("outage|degraded|fail", history) == [], history
 

@@ -109,7 +109,7 @@ def test_every_metric_and_label_exists(title: str, expression: str) -> None:
         assert metric in LABELS or metric in OTHERS
         for label in re.findall(r"(\w+)\s*(?:=~|!~|!=|=)", selector):
             assert label in LABELS.get(metric, {"instance", "job"})
-    valid_labels = set().union(*(LABELS.get(metric, set()) for metric, _ in selectors))
+    valid_labels = set().union(*(LABELS.get(metric, {"job"}) for metric, _ in selectors))
     for labels in re.findall(r"\b(?:by|on|group_left)\s*\(([^)]+)\)", expression):
         assert {label.strip() for label in labels.split(",")} <= valid_labels
 
@@ -118,7 +118,6 @@ def test_the_dashboard_shows_every_error_metric() -> None:
     shown = {metric for _, expression in EXPRESSIONS for metric, _ in SELECTED.findall(expression)}
     # Metrics that the dashboard omits, because they are fixed at start-up or duplicate another.
     left_out = {
-        "rrdns_start_time_seconds",
         "rrdns_probe_success",
         "rrdns_check_success",
         "rrdns_node_in_rotation",

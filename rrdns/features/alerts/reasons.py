@@ -5,6 +5,7 @@ from typing import Final
 
 from rrdns.web.causes import agent_drain, cause, warnings_of
 from rrdns.web.documents import DifferenceEntry, NodeEntry, PeerEntry, Status
+from rrdns.web.troubles import kind_of
 from rrdns.web.words import result_text
 
 _OF_FILES: Final = ("RrdnsReloadFailed", "RrdnsConfigStale")
@@ -33,6 +34,9 @@ class Reasons:
             return str(self._status["config"]["last_error"] or "").partition("\n")[0]
         if name in _OF_CHECKS:
             return "; ".join(self._status["troubles"])
+        if "kind" in labels:
+            lines = self._status["troubles"]
+            return "; ".join(line for line in lines if kind_of(line) == labels["kind"])
         if name == "RrdnsDelegationBroken":
             delegation = self._status.get("delegation")
             findings = delegation["findings"] if delegation else []

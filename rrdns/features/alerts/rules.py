@@ -30,6 +30,11 @@ _FAST_CHECK_FAILED: Final = 'rrdns_check_failed{check="fast"}'
 _STILL_DOWN: Final = f"{_DOWN} or {_UNCHECKED}"
 # The warnings that have no alert of their own.
 _WARNINGS: Final = 'warning!="unfiltered", warning!="never_refused", warning!="control_rejected"'
+_BLIND: Final = "rrdns_checks_blind == 1"
+_STALE: Final = "rrdns_probe_age_seconds > 120"
+_UP: Final = 'up{job="rrdns"}'
+# A name server that is back within this time was only rebooted, which does not affect mail.
+_REBOOT: Final = "3m"
 _WORKING: Final = f"rrdns_node_healthy == 1 {_EXCEPT} {_UNCHECKED} or {_FULL}"
 
 
@@ -203,7 +208,7 @@ RULES: Final = (
         "troubleshooting.md#most-or-all-nodes-are-down", unsure=_ALL_UNCHECKED, shared=True,
     ),
     Rule(
-        "RrdnsBlind", "page", "20s", "rrdns_checks_blind == 1",
+        "RrdnsBlind", "page", "20s", _BLIND,
         "{{ $labels.instance }} cannot check any node",
         "The cause is on that server: its firewall, routes or open-file limit. Run `rrdns status`"
         " there to see the error. Until it is fixed, that server cannot remove a failed node from"
@@ -218,7 +223,7 @@ RULES: Final = (
         "operations.md#drain-a-node", shared=True,
     ),
     Rule(
-        "RrdnsCheckerStale", "page", "1m", "rrdns_probe_age_seconds > 120",
+        "RrdnsCheckerStale", "page", "1m", _STALE,
         "{{ $labels.address }} has not been checked for {{ $value | humanizeDuration }}",
         "The health check results on {{ $labels.instance }} are stale. rrdns treats an address"
         " without a recent result as healthy, so a failed node may stay in DNS.",
@@ -227,7 +232,7 @@ RULES: Final = (
     Rule(
         "RrdnsChecksLocalTrouble", "ticket", "5m",
         f'{_BY_INSTANCE} (increase(rrdns_probe_failures_total{{reason="local"}}[10m])) > 10'
-        " unless on (instance) rrdns_checks_blind == 1",
+        f" unless on (instance) {_BLIND}",
         "{{ $labels.instance }} cannot send some of its checks",
         "Check that server's routes, open-file limit and outbound firewall rules. No node is"
         " removed from DNS because of this error, but the server cannot detect a failure of the"
@@ -240,6 +245,17 @@ RULES: Final = (
         "The health check process is stalling, so rrdns discards results that the stalls may have"
         " distorted.",
         "troubleshooting.md#the-checks-do-not-work",
+    ),
+    Rule(
+        "RrdnsInternalFault", "page", "3m",
+        'rrdns_server_problems{kind="internal"} > 0 or rrdns_server_problems{kind="checks"} > 0'
+        f" unless on (instance) ({_BLIND} or {_STALE})",
+        "{{ $labels.instance }} has an internal fault",
+        "A part of rrdns has stopped working, so its answers may no longer follow the health checks"
+        " or the configuration. `rrdns status` on that server names the fault, and its log has the"
+        " cause.",
+        "troubleshooting.md#the-server-has-an-internal-fault",
+        remark="Health checks that give no results at all have their own alerts.",
     ),
     Rule(
         "RrdnsReloadFailed", "ticket", "5m", "rrdns_config_last_reload_successful == 0",
@@ -360,7 +376,7 @@ RULES: Final = (
         "troubleshooting.md#the-delegation-is-broken",
     ),
     Rule(
-        "RrdnsDelegationBroken", "page", "0s", "rrdns_delegation_problem == 1",
+        "RrdnsDelegationBroken", "page", _REBOOT, "rrdns_delegation_problem == 1",
         "The delegation of {{ $labels.name }} is broken: {{ $labels.code }}",
         "Senders may be unable to resolve the MX names. `rrdns doctor` describes each finding and"
         " its remedy.",
@@ -396,7 +412,7 @@ RULES: Final = (
         unsure='max by (server) (rrdns_other_server_state{state="silent"}) == 1',
     ),
     Rule(
-        "RrdnsOtherServerSilent", "page", "20s",
+        "RrdnsOtherServerSilent", "page", _REBOOT,
         'rrdns_other_server_state{state="silent"} == 1',
         "The name server {{ $labels.server }} does not answer",
         "It is down, or a firewall drops the queries from {{ $labels.instance }}. The other name"
@@ -462,6 +478,20 @@ RULES: Final = (
         "dnssec.md#when-something-is-wrong",
     ),
     Rule(
+        "RrdnsOwnZoneFails", "page", "5m", 'rrdns_server_problems{kind="signing"} > 0',
+        "{{ $labels.instance }} lacks a DNSSEC key for one of your zones, MX names or profiles",
+        "That server answers SERVFAIL for the name, or gives answers that do not validate. `rrdns"
+        " status` there names the key and the remedy.",
+        "troubleshooting.md#a-zone-lacks-its-dnssec-key",
+    ),
+    Rule(
+        "RrdnsKeyProblem", "ticket", "5m", 'rrdns_server_problems{kind="key"} > 0',
+        "{{ $labels.instance }} has a problem with a DNSSEC key",
+        "A customer's hosted zone may get SERVFAIL, or a zone is not signed yet, or a key file"
+        " needs attention. `rrdns status` on that server names the zone and the remedy.",
+        "troubleshooting.md#a-zone-lacks-its-dnssec-key",
+    ),
+    Rule(
         "RrdnsCertificateInvalid", "ticket", "2m", "rrdns_certificate_invalid == 1",
         "The certificate of {{ $labels.node }} ({{ $labels.address }}) is not valid for"
         " {{ $labels.host }}",
@@ -478,10 +508,21 @@ RULES: Final = (
         "dnssec.md#dane",
     ),
     Rule(
-        "RrdnsGone", "page", "1m", 'up{job="rrdns"} == 0',
+        "RrdnsGone", "page", "1m",
+        f"{_UP} == 0 unless (max_over_time({_UP}[2m]) == 1 and on (job) {_UP} == 1)",
         "{{ $labels.instance }} cannot be scraped",
         "rrdns is down, or Prometheus cannot reach the address in server.http.",
         "troubleshooting.md#rrdns-does-not-start",
+        remark="While another instance is up, this waits two more minutes, to allow for a reboot.",
+    ),
+    Rule(
+        "RrdnsTargetFlapping", "ticket", "0s",
+        f"changes({_UP}[30m]) > 7 or changes(rrdns_start_time_seconds[30m]) > 3",
+        "{{ $labels.instance }} keeps restarting, or its scrapes keep failing",
+        "Each failed scrape restarts the delay of that server's other alerts, so they may never"
+        " fire. Run `rrdns status` there. Then look for a crash loop, overload or packet loss.",
+        "troubleshooting.md#scrapes-fail-now-and-then",
+        remark="Four outages or restarts in half an hour; a restart may fall between two scrapes.",
     ),
 )  # fmt: skip
 

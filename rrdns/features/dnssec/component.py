@@ -11,6 +11,7 @@ from rrdns.features.dnssec.model import Signed
 from rrdns.features.dnssec.presigning_service import PresigningService
 from rrdns.features.dnssec.rollover_service import Rollovers
 from rrdns.features.dnssec.service import Signing
+from rrdns.features.dnssec.troubles import key_troubles
 from rrdns.features.dnssec.zones import Holder
 from rrdns.model.presignatures import Presignatures
 from rrdns.model.settings import Config
@@ -33,6 +34,7 @@ class Dnssec(Component):
 
     def __init__(self, context: Context) -> None:
         publisher, state_directory = context.publisher, context.state_directory
+        self._publisher = publisher
         self.signing = Signing(publisher, state_directory, self._presignatures)
         self.presigning = PresigningService(publisher, self.signing, state_directory)
         self.rollovers = Rollovers(publisher, self.signing)
@@ -52,7 +54,7 @@ class Dnssec(Component):
 
     def troubles(self) -> Iterable[str]:
         """Describe the zones whose keys are missing or unusable."""
-        return self.signing.troubles()
+        return key_troubles(self.signing.current, self._publisher.config)
 
     def state_files(self) -> Iterable[StateFileProblem]:
         """Return the key files that cannot be read."""

@@ -112,6 +112,15 @@ def with_constants(values):
     )
 
 
+def without_alert_delay(name):
+    """Return code for `prelude` that lets one alert fire as soon as its condition holds."""
+    return (
+        "from rrdns.features.alerts.messages import Conditions\n"
+        "real = Conditions.after_seconds\n"
+        f"Conditions.after_seconds = lambda self, rule: 0 if rule == {name!r} else real(self, rule)"
+    )
+
+
 def _fixed(environment):
     """Return the environment variables that are read at start-up, which a fork cannot change."""
     return {key: value for key, value in environment.items() if key.startswith(_STARTED_WITH)}

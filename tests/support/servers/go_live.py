@@ -2,6 +2,7 @@
 
 The name servers have the manual's configuration with shorter intervals. They send a page as soon
 as its condition holds, so a test need not wait for an alert's delay to know that none is due.
+The exception is a name server's reboot, for which two alerts need their real delays.
 """
 
 import asyncio
@@ -58,7 +59,12 @@ from rrdns.features.alerts import lifecycle, messages, rules, service
 delays = {{rule.name: 0.0 if rule.severity == "page" else 3600.0 for rule in rules.RULES}}
 # No customer sends mail here, so this rule would fire at once.
 delays["RrdnsNothingAnswered"] = 3600.0
-messages.Conditions.after_seconds = lambda _, name: delays[name]
+real = messages.Conditions.after_seconds
+def after_seconds(conditions, name):
+    is_about_absence = name in ("RrdnsOtherServerSilent", "RrdnsDelegationBroken")
+    is_real = is_about_absence and os.path.exists({real_delays!r})
+    return real(conditions, name) if is_real else delays[name]
+messages.Conditions.after_seconds = after_seconds
 lifecycle.TOGETHER_SECONDS, service.EVALUATION_SECONDS = 0.0, 0.5
 direct._TIMEOUT_SECONDS = 15.0
 """
@@ -94,12 +100,9 @@ class NameServer:
         self._runs = count()
         self._process: Background | None = None
         self._sockets = stack.enter_context(ExitStack())
-        self._descriptors = [
-            self._listen(family, kind)
-            for family, kind in product(
-                (socket.AF_INET, socket.AF_INET6), (socket.SOCK_DGRAM, socket.SOCK_STREAM)
-            )
-        ]
+        self._descriptors: list[int] = []
+        self.real_delays = root / "real-delays"
+        self.open_sockets()
         stack.callback(lambda: self._process and self._process.kill())
         self.path.parent.mkdir(parents=True)
         (root / "var/lib/private/rrdns").mkdir(0o700, parents=True)
@@ -112,10 +115,17 @@ class NameServer:
         listener = self._sockets.enter_context(self.inside.open_socket(family, kind))
         if family == socket.AF_INET6:
             listener.setsockopt(socket.IPPROTO_IPV6, socket.IPV6_V6ONLY, 1)
+        if kind == socket.SOCK_STREAM:
+            listener.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
         listener.bind(("", 53))
         if kind == socket.SOCK_STREAM:
             listener.listen(128)
         return listener.fileno()
+
+    def open_sockets(self) -> None:
+        """Listen on port 53 as rrdns.socket does, unless the sockets are open already."""
+        kinds = product((socket.AF_INET, socket.AF_INET6), (socket.SOCK_DGRAM, socket.SOCK_STREAM))
+        self._descriptors = self._descriptors or [self._listen(*each) for each in kinds]
 
     def write_secret(self, name: str, text: str) -> None:
         """Write a secret file beside the configuration."""
@@ -124,8 +134,9 @@ class NameServer:
 
     async def start(self) -> None:
         """Start the server on the sockets, which stay open while it is stopped."""
-        prefix = prelude(_PRELUDE.format(descriptors=self._descriptors))
-        command = self.inside.command(*prefix, *RRDNS, "-c", str(self.path), "serve")
+        self.open_sockets()
+        code = _PRELUDE.format(descriptors=self._descriptors, real_delays=str(self.real_delays))
+        command = self.inside.command(*prelude(code), *RRDNS, "-c", str(self.path), "serve")
         log = self.root / f"run{next(self._runs)}.log"
         self._process = Background(command, log, pass_fds=self._descriptors)
         await asyncio.to_thread(self._process.wait_for_output, "ready listen=")
@@ -134,6 +145,12 @@ class NameServer:
         """Stop the server as systemd does."""
         self._process.process.terminate()
         assert await asyncio.to_thread(self._process.process.wait, DEADLINE_SECONDS) == 0
+
+    async def power_off(self) -> None:
+        """Stop the server and close its sockets, so that no query waits for its return."""
+        await self.stop()
+        self._sockets.close()
+        self._descriptors = []
 
     async def run(self, *words: str) -> str:
         """Run a command, which must succeed, and return its output."""
@@ -156,15 +173,25 @@ class NameServer:
 
 
 class Installation:
-    """The machines, and `critical`: each critical line that a server's status has shown."""
+    """The machines, and what went wrong on them.
+
+    - `critical`: each critical line that a server's status has shown.
+    - `unhealthy`: the servers whose `/healthz` has failed.
+    """
 
     def __init__(self, servers: Sequence[NameServer], world: Namespace, cache: Resolver) -> None:
         self.servers, self.resolver = servers, cache
         self.nodes = {address: FilterNode() for address in NODE_ADDRESSES}
         self.critical: set[str] = set()
+        self.unhealthy: set[str] = set()
         self._world = world
         self._listening: dict[str, socket.socket] = {}
         self._sessions: list[asyncio.Task[None]] = []
+
+    @property
+    def pages(self) -> list[str]:
+        """The summaries of the alerts that any server has sent."""
+        return [page for server in self.servers for page in server.pages]
 
     def addresses(self, node: str) -> list[str]:
         """Return the addresses that the first server's configuration has for a node."""
@@ -203,10 +230,12 @@ class Installation:
                 asyncio.get_running_loop().remove_reader(listener)
         await asyncio.gather(*self._sessions)
 
-    async def until(self, condition: Callable[[dict[str, Any]], object], what: str) -> None:
-        """Wait until the status of each server meets a condition."""
+    async def until(
+        self, condition: Callable[[dict[str, Any]], object], what: str, *servers: NameServer
+    ) -> None:
+        """Wait until the status of these servers, or of all, meets a condition."""
         end = time.monotonic() + DEADLINE_SECONDS
-        while not all(map(condition, found := await self._statuses(self.servers))):
+        while not all(map(condition, found := await self._statuses(servers or self.servers))):
             assert time.monotonic() < end, f"{what}: {found}"
             await asyncio.sleep(0.2)
 
@@ -215,16 +244,19 @@ class Installation:
         for status in found:
             first = headline(read_status(status), time.time())
             if first.level is Level.CRITICAL:
-                self.critical.add("; ".join([first.flow, *(one.text for one in first.concerns)]))
+                lines = [one.text for one in first.concerns if one.level is Level.CRITICAL]
+                self.critical.update([first.flow] if first.is_alarming or not lines else [], lines)
         return found
 
     async def watch(self) -> None:
-        """Look at the status of each running server, until cancelled."""
+        """Look at the status and `/healthz` of each running server, until cancelled."""
         while True:
             for server in self.servers:
                 with suppress(OSError, HTTPException):
                     if await asyncio.to_thread(server.control.is_ready):
                         await self._statuses([server])
+                        if await asyncio.to_thread(server.control.code, "/healthz") != 200:
+                            self.unhealthy.add(server.root.name)
             await asyncio.sleep(0.3)
 
     async def settle(self) -> None:

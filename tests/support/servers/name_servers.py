@@ -21,6 +21,7 @@ from support.machines.processes import Background
 from support.machines.programs import require_program
 from support.machines.segment import segment
 from support.servers import secondary_files
+from support.servers.control import Control
 from support.servers.forking import REPLACEMENTS, RRDNS, TIME_LIMITS, with_constants
 from support.servers.validation import BadAnswerError, Client, signed_answer, validate
 from support.waiting import DEADLINE_SECONDS, wait_until
@@ -266,10 +267,20 @@ class NameServers:
             raise AssertionError(f"day {self.day:.0f}, {self._directory}: {last}") from error
 
     def check(self) -> None:
-        """Wait until every delegated server that is running has the right answers."""
+        """Wait until every delegated server that is running has the right answers, and is healthy.
+
+        A problem that stays in `/healthz` would send a page.
+        """
         self.wait_for(
             lambda: next(chain.from_iterable(map(self.faults, self.serving)), None), "right answers"
         )
+        self.wait_for(lambda: list(filter(None, map(self._problems, self.running))), "/healthz")
+
+    def _problems(self, host: Host) -> list[str]:
+        control = Control(host.path("/run/rrdns/control.sock"))
+        if control.code("/healthz") == 200:
+            return []
+        return [host.name, *control.status()["troubles"]]
 
     def live_until(self, day: float) -> None:
         """Let the time pass, and check the answers before their signatures could expire."""

@@ -35,7 +35,7 @@ LATER = (
     "rrdns_audit_", "rrdns_cluster_", "rrdns_config_stale", "rrdns_dnssec_", "rrdns_notifies_",
     "rrdns_probe_ssl_cert_", "rrdns_secondary_", "rrdns_source_", "rrdns_tlsa_",
     "rrdns_state_file_", "rrdns_transfers_", "rrdns_whole_zones", "rrdns_node_flapping",
-    "rrdns_node_held_out", "rrdns_dns_outside_", "rrdns_host_drained",
+    "rrdns_node_held_out", "rrdns_dns_outside_", "rrdns_host_drained", "rrdns_server_problems",
 )  # fmt: skip
 SERVER1 = 'node="server1",port="25",role="primary"'
 
