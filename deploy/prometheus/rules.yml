@@ -318,11 +318,12 @@ groups:
           runbook: docs/troubleshooting.md#the-checks-do-not-work
 
       - alert: RrdnsInternalFault
-        # Health checks that give no results at all have their own alerts.
+        # The range keeps the brief stalls of a busy machine from adding up to a page.
         expr: >-
-          rrdns_server_problems{kind="internal"} > 0 or rrdns_server_problems{kind="checks"} > 0
-          unless on (instance) (rrdns_checks_blind == 1 or rrdns_probe_age_seconds > 120)
-        for: 3m
+          min_over_time(rrdns_server_problems{kind="internal"}[1m]) > 0 or
+          min_over_time(rrdns_server_problems{kind="checks"}[1m]) > 0 unless on (instance)
+          (rrdns_checks_blind == 1 or rrdns_probe_age_seconds > 120)
+        for: 2m
         labels: {severity: page}
         annotations:
           summary: "{{ $labels.instance }} has an internal fault"

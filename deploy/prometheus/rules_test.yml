@@ -943,17 +943,17 @@ tests:
     interval: 1m
     input_series:
       - series: rrdns_server_problems{job="rrdns", instance="ns1:9353", kind="checks"}
-        values: 1x10
+        values: 0 1x10
       - series: rrdns_server_problems{job="rrdns", instance="ns2:9353", kind="checks"}
-        values: 1x10
+        values: 0 1x10
       - series: rrdns_checks_blind{job="rrdns", instance="ns2:9353"}
-        values: 1x10
+        values: 0 1x10
       - series: rrdns_server_problems{job="rrdns", instance="ns3:9353", kind="checks"}
-        values: 1x10
+        values: 0 1x10
       - series: rrdns_probe_age_seconds{job="rrdns", instance="ns3:9353", node="server1", role="primary", address="192.0.2.11", port="25"}
         values: 10+60x10
     alert_rule_test:
-      - eval_time: 3m
+      - eval_time: 4m
         alertname: RrdnsInternalFault
         exp_alerts:
           - exp_labels: {severity: page, job: rrdns, instance: "ns1:9353", kind: checks}

@@ -219,7 +219,7 @@ async def test_no_routine_job_pages(tmp_path: Path) -> None:
             assert (site.pages, site.critical, site.unhealthy) == ([], set(), set()), title
         await site.until(lambda status: status["delegation"]["state"] == "ok", "the delegation")
         await reboot_name_server(site)
-        silent = f"the name server {SERVERS['ns2']}:53 does not answer"
+        silent = f"the name server {SERVERS['ns2']} does not answer"
         assert (site.pages, site.critical, site.unhealthy) == ([], {silent}, set())
         site.critical.clear()
         history = await site.servers[0].run("history")

@@ -230,6 +230,7 @@ _OVER_TIME: Final[Mapping[str, Callable[[list[float], float], float]]] = {
     "increase": _increase,
     "rate": lambda values, seconds: _increase(values, seconds) / seconds,
     "max_over_time": lambda values, _: max(values),
+    "min_over_time": lambda values, _: min(values),
     "changes": lambda values, _: sum(before != after for before, after in pairwise(values)),
 }
 

@@ -247,15 +247,16 @@ RULES: Final = (
         "troubleshooting.md#the-checks-do-not-work",
     ),
     Rule(
-        "RrdnsInternalFault", "page", "3m",
-        'rrdns_server_problems{kind="internal"} > 0 or rrdns_server_problems{kind="checks"} > 0'
+        "RrdnsInternalFault", "page", "2m",
+        'min_over_time(rrdns_server_problems{kind="internal"}[1m]) > 0'
+        ' or min_over_time(rrdns_server_problems{kind="checks"}[1m]) > 0'
         f" unless on (instance) ({_BLIND} or {_STALE})",
         "{{ $labels.instance }} has an internal fault",
         "A part of rrdns has stopped working, so its answers may no longer follow the health checks"
         " or the configuration. `rrdns status` on that server names the fault, and its log has the"
         " cause.",
         "troubleshooting.md#the-server-has-an-internal-fault",
-        remark="Health checks that give no results at all have their own alerts.",
+        remark="The range keeps the brief stalls of a busy machine from adding up to a page.",
     ),
     Rule(
         "RrdnsReloadFailed", "ticket", "5m", "rrdns_config_last_reload_successful == 0",

@@ -20,7 +20,7 @@ from typing import Any
 import yaml
 
 from rrdns.web.concerns import Level
-from rrdns.web.headline import headline
+from rrdns.web.headline import headline, others
 from rrdns.web.received_status import read_status
 from support.machines.netns import Namespace
 from support.machines.processes import Background
@@ -242,10 +242,11 @@ class Installation:
     async def _statuses(self, servers: Sequence[NameServer]) -> list[dict[str, Any]]:
         found = [await asyncio.to_thread(server.control.status) for server in servers]
         for status in found:
-            first = headline(read_status(status), time.time())
+            document = read_status(status)
+            first = headline(document, time.time())
             if first.level is Level.CRITICAL:
-                lines = [one.text for one in first.concerns if one.level is Level.CRITICAL]
-                self.critical.update([first.flow] if first.is_alarming or not lines else [], lines)
+                concerns = (*first.concerns, *others(document))
+                self.critical.update(one.text for one in concerns if one.level is Level.CRITICAL)
         return found
 
     async def watch(self) -> None:

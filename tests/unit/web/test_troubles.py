@@ -14,8 +14,9 @@ from rrdns.web.view import View
 
 
 def alerts(view: View) -> dict[str, tuple[str, str]]:
-    """Return the severity and the reason of each alert about `/healthz` whose condition holds."""
+    """Return the severity and reason of each alert about `/healthz`, if the view has lasted."""
     conditions = Conditions()
+    conditions.evaluate(replace(view, unix_now=view.unix_now - 60), ())
     keys = [key for key in conditions.evaluate(view, ()).values if "kind" in dict(key[1])]
     firing = [Alert(key, 1.0, view.unix_now) for key in keys]
     entries = conditions.message(view, firing, "1")["alerts"] if firing else []
@@ -34,6 +35,14 @@ def test_one_kind_of_problem_does_not_hide_another() -> None:
         "RrdnsOwnZoneFails": ("page", "about signing"),
         "RrdnsKeyProblem": ("ticket", "about key"),
     }
+
+
+def test_brief_stalls_do_not_add_up_to_a_page() -> None:
+    conditions, view = Conditions(), make_view()
+    for number in range(60):
+        troubles = ("a DNS server loop makes no progress",) if number % 6 else ()
+        now = replace(view, troubles=troubles, unix_now=view.unix_now + 5 * number)
+        assert "RrdnsInternalFault" not in dict(conditions.evaluate(now, ()).values.keys())
 
 
 async def test_a_dead_task_of_a_running_server_pages(
