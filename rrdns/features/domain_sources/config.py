@@ -6,17 +6,15 @@ Each kind of source has a module in this package, with a subclass of `Origin`.
 import posixpath
 from abc import ABC, abstractmethod
 from collections.abc import Sequence
-from hashlib import sha256
 from typing import NamedTuple, Self
 
 from rrdns.config import scalars, urls
 from rrdns.config.document import Tree
+from rrdns.config.lists.former_lists import source_digest
 from rrdns.config.report import Report
 from rrdns.config.schema import DomainsModel
 from rrdns.config.schema_reader import Model
 from rrdns.model.sources import API, Source
-
-_DIGITS = 16
 
 
 class SourceLocation(NamedTuple):
@@ -61,6 +59,11 @@ class Origin(Model, ABC):
         return (self.shown,)
 
     @property
+    def account(self) -> tuple[str, ...]:
+        """The credentials, the most lasting first; each account may get a different list."""
+        return ()
+
+    @property
     def shown_before(self) -> tuple[str, ...]:
         """The names that earlier releases gave the same source."""
         return ()
@@ -100,6 +103,6 @@ def read_sources(
                 number += 1
                 unique = f"{origin.shown}#{number}"
             checked = origin.checked(SourceLocation(report, ("domains", index, key), directory))
-            digest = sha256("\0".join(checked.decisive).encode()).hexdigest()[:_DIGITS]
+            digest = source_digest(checked.decisive, origin.account)
             sources[unique] = Source(unique, entry.profile, checked, origin.shown_before, digest)
     return tuple(sources.values())

@@ -67,6 +67,12 @@ class SqlQuery(Kind):
         return (urls.parts(self.url)[2], self.query)
 
     @property
+    def account(self) -> tuple[str, ...]:
+        """The URL's user, the name of the password file, and the URL's password."""
+        user, _, password = urls.parts(self.url)[1].partition(":")
+        return (user, self.password_file or "", password)
+
+    @property
     def shown_before(self) -> tuple[str, ...]:
         """The names that earlier releases gave this source."""
         return urls.shown_before(self.url)

@@ -87,6 +87,12 @@ class WebPage(Kind):
         return (urls.parts(self.url)[2], self.path)
 
     @property
+    def account(self) -> tuple[str, ...]:
+        """The URL's user, the name of the file of headers, and the URL's password."""
+        user, _, password = urls.parts(self.url)[1].partition(":")
+        return (user, self.headers_file or "", password)
+
+    @property
     def shown_before(self) -> tuple[str, ...]:
         """The names that earlier releases gave this source."""
         return urls.shown_before(self.url)
