@@ -72,14 +72,17 @@ class AcceptedConfiguration(Component):
         if saver is not None and is_few and saver.pause_seconds < _SAVE_SECONDS / 4:
             await saver.save_within(_SAVE_SECONDS)
 
-    async def save_now(self) -> None:
-        """Copy the active files without the usual pause, and wait for that.
+    async def save_now(self) -> list[str]:
+        """Copy the active files without the usual pause; return a warning if that fails.
 
         Until an accepted loss is in the copy, a restart goes back to the previous configuration.
         """
-        if self._saver is not None:
-            self._saver.skip_pause()
-            await self._saver.save_within(_ACCEPT_SECONDS)
+        if self._saver is None:
+            return []
+        self._saver.skip_pause()
+        error = await self._saver.save_within(_ACCEPT_SECONDS)
+        error = error or self._domain_lists.kept_lists.write_error
+        return [f"not saved yet, so a restart would undo this reload: {error}"] if error else []
 
     def _rewrite(self) -> None:
         self._kept = {}

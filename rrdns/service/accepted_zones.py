@@ -6,6 +6,7 @@ from pathlib import Path
 
 from rrdns.config.files.loader import LoadResult, load
 from rrdns.config.files.reading import Reader, Stamp, stamp
+from rrdns.config.lists.domain_set import CONFIGURATION
 from rrdns.config.sources import SourceFile
 from rrdns.features.whole_zones.model import LoadCache
 from rrdns.model.errors import RrdnsError
@@ -35,7 +36,8 @@ def with_kept_zones(loaded: LoadResult) -> LoadResult:
         # Loading with the saved zone copies should not fail, because the same configuration has
         # just loaded. If it does, continue without the copies.
         return loaded
-    return replace(loaded, config=with_last_good(loaded.config, before.config, broken))
+    named = loaded.lists.get(CONFIGURATION, ())
+    return replace(loaded, config=with_last_good(loaded.config, before.config, broken, named))
 
 
 class SavedFileReader(Reader):

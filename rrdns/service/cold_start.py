@@ -16,7 +16,7 @@ from typing import NamedTuple
 from rrdns.config.files.loader import LoadResult, load
 from rrdns.config.files.reading import read_bytes
 from rrdns.config.lists.claims import Lists
-from rrdns.config.lists.losses import losses
+from rrdns.config.lists.losses import losses, refusal
 from rrdns.config.lists.served import Served, decide, needs_fetch
 from rrdns.features.whole_zones.model import LoadCache
 from rrdns.model.errors import Problem, RrdnsError, Severity
@@ -110,12 +110,17 @@ def lost_since_accepted(loaded: LoadResult, fetched: Lists = NO_LISTS) -> Compar
     has |= {name: fetched[name] for name in unknown & fetched.keys()}
     before = decide(accepted.from_files, had)
     after = decide(loaded.from_files, has, before)
-    problems = losses(before, after)
+    lost = losses(before, after)
     # Zones from primaries are slow to build. They can only excuse a loss, unless their sources
     # have changed.
-    if problems or before.config.intake.feeds != config.intake.feeds:
-        problems = losses(_with_saved_zones(before), _with_saved_zones(after))
-    return Comparison(accepted, problems, bool(unknown - fetched.keys())) if problems else None
+    if lost or before.config.intake.feeds != config.intake.feeds:
+        lost = losses(_with_saved_zones(before), _with_saved_zones(after))
+    if not lost:
+        return None
+    if any(source.name != API for source in config.sources.others):
+        # Only a running server knows which fetched lists it holds back.
+        lost.append("accepting also applies any fetched list that the status shows as held back")
+    return Comparison(accepted, [refusal(loaded, lost)], bool(unknown - fetched.keys()))
 
 
 def _with_saved_zones(served: Served) -> Served:

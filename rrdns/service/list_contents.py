@@ -23,12 +23,13 @@ class Content(NamedTuple):
     """A source's last good list.
 
     `is_unsaved` means that its file has to be written. `is_partial` marks the readable part of a
-    damaged file.
+    damaged file. `moved_from` is the name that the list had before, if that was another one.
     """
 
     domains: DomainMap
     is_unsaved: bool = False
     is_partial: bool = False
+    moved_from: str = ""
 
 
 async def find_contents(
@@ -59,7 +60,9 @@ async def find_contents(
             found = found._replace(is_unsaved=True)
         old = None if found is None else found.domains
         if may_fetch and await in_background(needs_fetch, old, before, config):
-            return await _fetch(source, config) or found
+            found = await _fetch(source, config) or found
+        if found is not None and name is not None and name != source.name:
+            return found._replace(moved_from=name)
         return found
 
     contents = zip(sources, await asyncio.gather(*map(find, sources)), strict=True)

@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from rrdns.config.files.loader import LoadResult
 from rrdns.config.lists.claims import Lists, contested, overruled
 from rrdns.config.lists.list_log import change_text, read_list
-from rrdns.config.lists.losses import losses
+from rrdns.config.lists.losses import losses, refusal
 from rrdns.config.lists.name_validation import note_contested, read_texts
 from rrdns.config.lists.reserved_names import reserved_by
 from rrdns.config.lists.served import Served, decide, usable, with_list
@@ -93,8 +93,8 @@ class DomainLists(Component):
         self._is_saving_optional = is_saving_optional
         self.kept_lists = SavedLists(None)
         self._following: dict[str, ListSource] = {}
-        # The fetched lists that are held back.
-        self._held: dict[str, DomainMap] = {}
+        # The fetched lists that are held back, each with the reason.
+        self._held: dict[str, tuple[str, DomainMap]] = {}
         self._skipped = SkippedNames()
         self.first = FirstLists(self._following, publisher)
 
@@ -108,6 +108,8 @@ class DomainLists(Component):
         loaded, self._loaded = self._loaded, None
         if loaded is None:
             return
+        if not loaded.config.intake.feeds:
+            await self.kept_lists.forget_transferred()
         if loaded.config.sources.others:
             # `cold_start` has already compared this configuration with the last accepted one.
             await self.take_over(loaded, Accept(everything=True))
@@ -193,6 +195,10 @@ class DomainLists(Component):
         sources = {**states, **self._zone_files}
         return FeatureStatus(sources=sources, concerns=self._skipped.concerns())
 
+    def held_fetches(self) -> dict[str, str]:
+        """Map each fetched list that is held back to the reason."""
+        return {name: why for name, (why, _) in self._held.items()}
+
     # --- activating a configuration and its domain files ----------------------------------------
 
     async def take_over(self, loaded: LoadResult, accept: Accept) -> None:
@@ -202,7 +208,7 @@ class DomainLists(Component):
         """
         async with self.changing:
             config, before = loaded.config, self._publisher.config
-            held = dict(self._held) if accept.everything else {}
+            held = {name: new for name, (_, new) in self._held.items() if accept.everything}
             found = await find_contents(
                 config,
                 before,
@@ -221,6 +227,10 @@ class DomainLists(Component):
             for name, content in found.items():
                 if content.is_unsaved or name in held:
                     await self.kept_lists.keep(name, content.domains, config)
+            # A source without content must not later inherit the copy of a list that has moved.
+            for name in {each.moved_from for each in found.values()} & self.lists.keys():
+                if name not in found:
+                    await self.kept_lists.forget(name)
             await self._note_api()
             for name, following in self._following.items():
                 following.recheck()
@@ -248,8 +258,8 @@ class DomainLists(Component):
             for complete in self.completions:
                 config = complete(config)
             after = replace(after, config=config)
-            if not accept.everything and (problems := losses(before, after, accept.files)):
-                raise ConfigError(problems)
+            if not accept.everything and (lost := losses(before, after, accept.files)):
+                raise ConfigError([refusal(loaded, lost)])
             lists.update(after.lists)
             return config
 
@@ -288,7 +298,7 @@ class DomainLists(Component):
             if why is not None:
                 if name not in self._held:
                     _log.error("event=list_held_back source=%s: %s", name, why)
-                self._held[name] = content
+                self._held[name] = why, content
             # A first response with nothing but invalid names is not a list.
             elif content or not odd.count or name in self.contents:
                 self._held.pop(name, None)
@@ -332,7 +342,7 @@ class DomainLists(Component):
         async with self.changing:
             if source not in self._held:
                 return False
-            content = self._held[source]
+            _, content = self._held[source]
             served = await in_background(usable, content, self._publisher.config)
             await self._replace(source, content, served)
             self._release(source)

@@ -15,6 +15,8 @@ from rrdns.config.features import lost_mta_sts_names
 from rrdns.config.files.loader import LoadResult, Recall, load
 from rrdns.config.files.reading import Reader, Stamp
 from rrdns.config.files.watch import Watcher
+from rrdns.config.lists.domain_set import CONFIGURATION
+from rrdns.config.lists.losses import ACCEPT_ADVICE, naming_held_lists
 from rrdns.config.lists.outline import Outline
 from rrdns.features.whole_zones.model import KnownFile, LoadCache
 from rrdns.model.errors import ConfigError, Problem, RrdnsError, Severity
@@ -47,7 +49,6 @@ _LEVELS = {
 class Reloads(Component):
     """Reloads the configuration.
 
-    - `state` is the outcome of the last load.
     - `files` has the stamps of the active configuration's files.
     - `outline` summarizes the active configuration for the next start.
     - `cache` holds parse results, except zones, for the next reload.
@@ -65,10 +66,10 @@ class Reloads(Component):
         notify_systemd: Callable[[str], None],
         load_features: Callable[[Config], Awaitable[None]],
     ) -> None:
-        self.state = _taken_over(_errors(loaded), time.time(), time.time())
+        self._state = _taken_over(_errors(loaded), time.time(), time.time())
         if loaded.stale is not None:
-            self.state = replace(
-                self.state,
+            self._state = replace(
+                self._state,
                 last_successful=False,
                 last_error=loaded.stale,
                 in_part=False,
@@ -91,6 +92,12 @@ class Reloads(Component):
         self._watched: asyncio.Task[bool] | None = None
         self._watcher = Watcher(lambda: self.files, self._reload_watched)
 
+    @property
+    def state(self) -> ReloadState:
+        """The outcome of the last load; a refusal also names the fetched lists held back now."""
+        error, held = self._state.last_error, self._domain_lists.held_fetches()
+        return replace(self._state, last_error=error and naming_held_lists(error, held))
+
     async def start(self, stack: AsyncExitStack) -> None:
         """Unblock SIGHUP and start watching files; a SIGHUP sent during startup arrives now."""
         signal.pthread_sigmask(signal.SIG_UNBLOCK, [signal.SIGHUP])
@@ -106,14 +113,18 @@ class Reloads(Component):
 
         Nobody sees the output of a reload that a signal or the watcher has started.
         """
-        concerns = []
+        concerns, lists = [], self._domain_lists
         for file in sorted(self._empty_files):
             text = f"the zone file {file} has no records"
             if file in self._accepted_empty_files:
                 concerns.append(Concern(Level.OK, text))
+            elif ACCEPT_ADVICE in (self._state.last_error or ""):
+                # Only the refusal advises accepting, because it names all that this would apply.
+                concerns.append(Concern(Level.WARNING, text))
             else:
-                advice = "restore them or, if that is intended, run: rrdns reload --accept"
-                concerns.append(Concern(Level.WARNING, f"{text}: {advice}"))
+                held = {**lists.held_files, **lists.held_fetches()}
+                advice = naming_held_lists(ACCEPT_ADVICE, held)
+                concerns.append(Concern(Level.WARNING, f"{text}: restore them; {advice}"))
         return FeatureStatus({}, concerns=concerns)
 
     def take_kept_zones(self) -> Mapping[str, KnownFile]:
@@ -150,7 +161,7 @@ class Reloads(Component):
             finally:
                 self._notify_systemd("READY=1")
             errors = _errors(loaded)
-            self.state = _taken_over(errors, time.time(), self.state.last_success_at)
+            self._state = _taken_over(errors, time.time(), self._state.last_success_at)
             lines = await self._log_changes(before, answered)
             lost = lost_mta_sts_names(before, self._publisher.config)
             for line in lost:
@@ -184,8 +195,8 @@ class Reloads(Component):
         if loaded.broken_zones:
             from rrdns.features.whole_zones.replacing import with_last_good
 
-            before = self._publisher.config
-            config = with_last_good(loaded.config, before, loaded.broken_zones)
+            before, named = self._publisher.config, loaded.lists.get(CONFIGURATION, ())
+            config = with_last_good(loaded.config, before, loaded.broken_zones, named)
             loaded = replace(loaded, config=config)
             if loaded.cache.earlier.terms != cache.earlier.terms:
                 # The profiles have changed, but zones whose file is broken still have the old
@@ -252,13 +263,13 @@ class Reloads(Component):
             await self._publisher.revise(make)
             self.files = {**self.files, **update.stamps}
             self.cache = without_zones(update.cache)
-            self.state = _taken_over((), time.time(), 0.0)
+            self._state = _taken_over((), time.time(), 0.0)
             await self._log_changes(before, answered)
             return True
 
     def _changed_zones(self, changed: Sequence[str]) -> "ChangedZones | None":
         """Read the changed zone files; return None if a full reload is needed."""
-        if not self.state.last_successful or (changed and not self.cache.files):
+        if not self._state.last_successful or (changed and not self.cache.files):
             return None
         from rrdns.features.whole_zones.files import read_changed
 
@@ -266,8 +277,8 @@ class Reloads(Component):
             return read_changed(changed, self._cache_with_zones(), reader)
 
     def _refuse(self, errors: str) -> ReloadResult:
-        self.state = replace(self.state, last_successful=False, last_error=errors, in_part=False)
-        lines = errors.splitlines()
+        self._state = replace(self._state, last_successful=False, last_error=errors, in_part=False)
+        lines = naming_held_lists(errors, self._domain_lists.held_fetches()).splitlines()
         _log.error("event=reload_refused errors=%d", len(lines))
         for line in lines:
             _log.error("event=config_problem %s", line)

@@ -3,6 +3,7 @@
 import asyncio
 import logging
 from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
+from contextlib import suppress
 from functools import cache, partial
 from pathlib import Path
 
@@ -16,6 +17,7 @@ from rrdns.model.domains import DomainMap
 from rrdns.model.settings import Config
 from rrdns.model.sources import API, Source
 from rrdns.process.threads import in_background
+from rrdns.store.databases import TRANSFERRED_FILE
 from rrdns.store.guard import guard
 from rrdns.store.lists import ListFiles, kept_list
 
@@ -92,6 +94,13 @@ class SavedLists:
         return text
 
     @property
+    def write_error(self) -> str | None:
+        """The directory of the lists and the error, while a list could not be saved."""
+        if self._files is None or not (error := guard(self._files.directory).write_error):
+            return None
+        return f"{self._files.directory}: {error}"
+
+    @property
     def is_api_unreadable(self) -> bool:
         """Whether the API's file is unreadable; changes are refused until it is repaired."""
         return self._files is not None and self._files.guard(API).is_blocked
@@ -132,6 +141,20 @@ class SavedLists:
             if keep is not None and await self._write(keep) and self._late_files is keep:
                 self._late_files = None
             self._report()
+
+    async def forget(self, source: str) -> None:
+        """Delete the old copy of a list, unless a failed write may have left it the only one."""
+        if self._files is not None and not self._late:
+            await in_background(self._files.forget, source)
+
+    async def forget_transferred(self) -> None:
+        """Delete the saved zones from primaries, at a start without any.
+
+        Their feature is not running to do that, and a later start would take them for current.
+        """
+        if self._files is not None:
+            with suppress(OSError):
+                await in_background((self._files.directory.parent / TRANSFERRED_FILE).unlink)
 
     def keep_changes(
         self, source: str, changes: Changes, changed: DomainMap, config: Config

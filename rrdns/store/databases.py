@@ -11,6 +11,8 @@ from rrdns.store.guard import guard
 if TYPE_CHECKING:
     import sqlite3
 
+# The zones from primaries. The core deletes this file if their feature is not in use.
+TRANSFERRED_FILE = "transferred.sqlite"
 _BUSY_SECONDS = 5.0
 
 

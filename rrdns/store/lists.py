@@ -186,6 +186,12 @@ class ListFiles:
             self._checks[source] = after
         return True
 
+    def forget(self, source: str) -> None:
+        """Remove a source's file, if possible."""
+        release(self._path(source))
+        with contextlib.suppress(OSError):
+            self._path(source).unlink()
+
     def forget_others(self, sources: Collection[str]) -> None:
         """Remove the files of all sources except these. Damaged files that were renamed stay."""
         wanted = {self._path(source).stem for source in sources}

@@ -6,9 +6,10 @@ wrong address, or renames a profile.
 """
 
 from collections import Counter
-from collections.abc import Collection, Container, Iterator, Sequence
+from collections.abc import Collection, Container, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import PurePath
+from typing import TYPE_CHECKING
 
 from rrdns.config.lists.served import Served
 from rrdns.config.lists.shrinking import is_much, why_held_back
@@ -18,6 +19,11 @@ from rrdns.model.errors import Problem
 from rrdns.model.settings import Config
 from rrdns.model.sources import API
 from rrdns.model.zone_map import origins, other_names
+
+if TYPE_CHECKING:
+    from rrdns.config.files.loader import LoadResult
+
+ACCEPT_ADVICE = "if that is intended, run: rrdns reload --accept"
 
 
 @dataclass(frozen=True, slots=True)
@@ -30,8 +36,8 @@ class _AnyOf:
         return any(name in part for part in self.parts)
 
 
-def losses(before: Served, after: Served, accepted: Collection[str] = ()) -> list[Problem]:
-    """Return a problem for each loss that needs the operator's approval.
+def losses(before: Served, after: Served, accepted: Collection[str] = ()) -> list[str]:
+    """Describe each loss that needs the operator's approval.
 
     `accepted` names the domain files whose losses the operator has approved.
     """
@@ -41,9 +47,12 @@ def losses(before: Served, after: Served, accepted: Collection[str] = ()) -> lis
         for source in before.lists
         if source not in accepted
     }
-    texts = list(_totals(before, after.config, accepted)) or [
-        *_of_lists(before, after, gone, is_waiting=bool(waiting)),
-        *_of_hosted_zones(before, after, is_waiting=bool(waiting)),
+    # A total includes the losses of the single sources of its kind, but not those of the other.
+    zones = list(_of_all_zones(before.config, after.config))
+    domains = list(_of_all_domains(before, after.config, accepted))
+    texts = [
+        *(zones or _of_hosted_zones(before, after, is_waiting=bool(waiting))),
+        *(domains or _of_lists(before, after, gone, is_waiting=bool(waiting))),
     ]
     if waiting:
         texts = [f"{text}, and {' and '.join(waiting)} gave no domains" for text in texts]
@@ -54,20 +63,39 @@ def losses(before: Served, after: Served, accepted: Collection[str] = ()) -> lis
         for profile, count in gone.get(source.name, Counter()).items()
         if profile not in after.config.profiles
     )
-    hint = "if that is intended, run: rrdns reload --accept"
-    return [Problem(after.config.path, 1, 1, "", f"{text}; {hint}") for text in texts]
+    return texts
 
 
-def _totals(before: Served, new: Config, accepted: Collection[str]) -> Iterator[str]:
-    old, max_shrink = before.config, new.sources.max_shrink
+def refusal(loaded: "LoadResult", lost: Sequence[str]) -> Problem:
+    """Return the error for a configuration with these losses.
+
+    It is one line that names all that `reload --accept` would apply of these files, because the
+    status may show only the first line of an error.
+    """
+    empty = (f"the zone file {file} has no records" for file in sorted(loaded.empty_zone_files))
+    text = "; ".join((*lost, *empty, ACCEPT_ADVICE))
+    return Problem(loaded.config.path, 1, 1, "", naming_held_lists(text, loaded.held_back))
+
+
+def naming_held_lists(text: str, held: Mapping[str, str]) -> str:
+    """Name the `held` lists, each with its reason, before a text's advice to accept everything."""
+    also = (f"accepting also applies the list {name} ({why})" for name, why in sorted(held.items()))
+    return text.replace(ACCEPT_ADVICE, "; ".join((*also, ACCEPT_ADVICE)))
+
+
+def _of_all_zones(old: Config, new: Config) -> Iterator[str]:
+    max_shrink = new.sources.max_shrink
     gone = sum(apex in old.zones for apex in other_names(old.zones, new.zones))
     if old.zones and (not new.zones or is_much(gone, len(old.zones), max_shrink)):
         yield f"zones: {gone} of {len(old.zones)} zones are gone"
     if any(old.whole_zones()) and not any(new.whole_zones()):
         yield "zone_files: all hosted zones are gone"
-    excused = _AnyOf((new.zones, *(before.lists.get(name, NO_DOMAINS) for name in accepted)))
-    lists = DomainMap.of(old.domains), DomainMap.of(new.domains)
-    if why := why_held_back(*lists, max_shrink, excused):
+
+
+def _of_all_domains(before: Served, new: Config, accepted: Collection[str]) -> Iterator[str]:
+    excused = _AnyOf([before.lists.get(name, NO_DOMAINS) for name in accepted])
+    lists = DomainMap.of(before.config.domains), DomainMap.of(new.domains)
+    if why := why_held_back(*lists, new.sources.max_shrink, new.zones, excused):
         yield f"domains: {why}"
 
 
@@ -100,11 +128,15 @@ def _gone_by_profile(old: DomainMap, after: Served, source: str) -> Counter[str]
 def _of_lists(
     before: Served, after: Served, gone: dict[str, Counter[str]], *, is_waiting: bool
 ) -> Iterator[str]:
+    config = after.config
     for source, profiles in gone.items():
-        count, size = profiles.total(), len(before.lists[source])
+        old, count = before.lists[source], profiles.total()
+        if not count:
+            continue
+        hosted = sum(name in old and name not in config.domains for name in config.zones)
         is_replaced = is_waiting and source not in after.lists
-        if is_much(count, size, after.config.sources.max_shrink) or (count and is_replaced):
-            yield f"domains: {count} of the {size} domains of {source} are gone"
+        if is_replaced or is_much(count, len(old), config.sources.max_shrink, hosted):
+            yield f"domains: {count} of the {len(old)} domains of {source} are gone"
 
 
 def _of_hosted_zones(before: Served, after: Served, *, is_waiting: bool) -> Iterator[str]:

@@ -4,6 +4,7 @@ Such a list is held back: the last good one stays active until an operator accep
 """
 
 import shlex
+from collections import Counter
 from collections.abc import Container
 from dataclasses import dataclass
 from typing import TypeAlias
@@ -46,28 +47,38 @@ class HeldBackList:
 
 
 def why_held_back(
-    last: LastList, new: DomainMap, max_shrink: int, zones: Container[Name] = ()
+    last: LastList,
+    new: DomainMap,
+    max_shrink: int,
+    zones: Container[Name] = (),
+    accepted: Container[Name] = (),
 ) -> str | None:
     """Return the reason why `new` may not replace the last good list, or None if it may.
 
-    A list is held back if it is empty, or lacks more than 20 domains and more than `max_shrink`
-    percent of them. Domains that have become `zones` do not count as lost.
+    A list is held back if it is empty, or if `is_much` says so. Missing domains that are `zones`
+    too are still served. Those in `accepted` do not count at all.
     """
     old = _names(last) if isinstance(last, bytes) else last
     if not old or old is new:
         return None
     names = (name for name, _, now in differences(old, new) if now is None) if new else iter(old)
-    gone = sum(name not in zones for name in names)
-    if not (is_much(gone, len(old), max_shrink) or (gone and not new)):
+    are_hosted = Counter(name in zones for name in names if name not in accepted)
+    gone, hosted = are_hosted[False], are_hosted[True]
+    if not (is_much(gone, len(old), max_shrink, hosted) or (gone and not new)):
         return None
     if gone == len(old) and not new:
         return f"all {gone} domains are gone"
-    return f"{gone} of {len(old)} domains are gone"
+    more = f", not counting {hosted} that remain as hosted zones" if hosted else ""
+    return f"{gone} of {len(old)} domains are gone{more}"
 
 
-def is_much(lost: int, total: int, max_shrink: int) -> bool:
-    """Return whether a loss exceeds both 20 domains and `max_shrink` percent of `total`."""
-    return lost > _FEW and lost * 100 > total * max_shrink
+def is_much(lost: int, total: int, max_shrink: int, hosted: int = 0) -> bool:
+    """Return whether a loss exceeds both 20 domains and `max_shrink` percent of `total`.
+
+    `hosted` more domains are missing, but remain as hosted zones. They count towards the
+    percentage, because they are part of `total` and show that the list is truncated.
+    """
+    return lost > _FEW and (lost + hosted) * 100 > total * max_shrink
 
 
 def _names(text: bytes) -> DomainMap:

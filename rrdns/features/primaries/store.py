@@ -8,10 +8,9 @@ from collections.abc import Collection, Mapping
 from pathlib import Path
 
 from rrdns.model.names import Name
-from rrdns.store.databases import reading, transaction
+from rrdns.store.databases import TRANSFERRED_FILE, reading, transaction
 from rrdns.store.guard import guard
 
-_FILE_NAME = "transferred.sqlite"
 _FORMAT = 1
 _TABLE = "CREATE TABLE IF NOT EXISTS zones (name BLOB PRIMARY KEY, good_at REAL, octets BLOB)"
 
@@ -20,7 +19,7 @@ class PrimariesFile:
     """The file of transferred zones in a state directory. Times are unix seconds."""
 
     def __init__(self, directory: Path) -> None:
-        self.path = directory / _FILE_NAME
+        self.path = directory / TRANSFERRED_FILE
 
     def load(self) -> dict[Name, tuple[float, bytes]]:
         """Return for each zone the time of its last successful refresh and its packed data."""

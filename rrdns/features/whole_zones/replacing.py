@@ -31,14 +31,19 @@ def with_packed(config: Config, packed_by_apex: Mapping[Name, bytes]) -> Config:
     return replace(config, zones=zones.with_packed(packed_by_apex, (), {}))
 
 
-def with_last_good(config: Config, before: Config, broken: Collection[str]) -> Config:
-    """Return a configuration in which the zones of `broken` files keep their last good version."""
+def with_last_good(
+    config: Config, before: Config, broken: Collection[str], named: Collection[Name] = ()
+) -> Config:
+    """Return a configuration in which the zones of `broken` files keep their last good version.
+
+    `named` are the domains in the configuration file itself, which cannot be hosted zones too.
+    """
     stay = {
         apex: before.zones[apex]
         for apex, (profile, file) in origins(before.zones)
         if file in broken
         and profile in config.profiles
-        and (apex in config.zones or apex not in config.domains)
+        and apex not in named
         and _is_free(config.zones.get(apex), broken)
     }
     if not stay:

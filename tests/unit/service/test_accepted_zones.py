@@ -68,3 +68,22 @@ async def test_a_broken_include_loses_no_zone_at_a_restart(stage: Stage) -> None
     zone = load_or_recall(str(stage.path)).config.zones[from_text("shop.test.")]
     assert not zone.contents.is_partial
     assert zone.contents.rrsets[b"\3www"][1].rdatas == (b"\xc0\0\2\1",)
+
+
+async def test_an_emptied_file_with_another_name_keeps_its_listed_zone(stage: Stage) -> None:
+    directory = stage.path.parent
+    state, file = directory / "state", directory / "1042.zone"
+    state.mkdir()
+    soa = "@ 60 IN SOA ns.panel.test. root.panel.test. 7 7200 900 1209600 300\n"
+    file.write_text(f"$ORIGIN shop.test.\n{soa}www 60 A 192.0.2.1\n")
+    (directory / "domains.txt").write_text("shop.test\n")
+    stage.write("127.0.4.1", check="none")
+    text = stage.path.read_text().replace("state_directory: null", f"state_directory: {state}")
+    stage.path.write_text(f'{text}  - {{zone_files: "*.zone"}}\n  - {{file: domains.txt}}\n')
+    async with stage.running(state_directory=str(state)) as service:
+        await until((state / "accepted.zip").exists, "the configuration to be kept")
+        file.write_text("")
+        assert not (await service.reload()).refused
+        assert b"\xc0\0\2\1" in await stage.ask("www.shop.test.", "A")
+    zones = packed_zones(load_or_recall(str(stage.path)).config.zones)
+    assert b"\xc0\0\2\1" in zones[from_text("shop.test.")]

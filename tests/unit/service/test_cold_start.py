@@ -4,6 +4,7 @@ import os
 import pwd
 from dataclasses import replace
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 from support.stages.service import Stage
@@ -227,3 +228,22 @@ async def test_a_restart_right_after_an_accepted_loss_does_not_undo_it(
         _write_names(stage, state, "second")
         assert not (await service.reload(accept=True)).refused
     assert "second0.test." in _domains(load_or_recall(str(stage.path)))
+
+
+@pytest.mark.parametrize("failing", ["accepted.AcceptedFile.save", "lists.ListFiles.replace"])
+async def test_an_accepted_loss_that_cannot_be_saved_is_reported(
+    stage: Stage, monkeypatch: pytest.MonkeyPatch, failing: str
+) -> None:
+    state, file = stage.path.parent / "state", stage.path.parent / "domains.txt"
+    state.mkdir()
+    file.write_text("one.test\n")
+    _write(stage, state)
+    async with stage.running(state_directory=str(state)) as service:
+        assert await service._accepted.save_now() == []
+        full = Mock(side_effect=OSError(28, "No space left on device"))
+        monkeypatch.setattr(f"rrdns.store.{failing}", full)
+        file.write_text("")
+        await service.reload(accept=True)
+        (warning,) = await service._accepted.save_now()
+        assert "a restart would undo this reload" in warning
+        assert warning.endswith("No space left on device")

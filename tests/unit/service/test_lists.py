@@ -11,8 +11,9 @@ from support.stages.service import Stage
 from support.waiting import until
 from support.worlds.tables import rcode
 
-from rrdns.features.domain_sources.fetcher import OnChange, Texts
+from rrdns.features.domain_sources.fetcher import FailureReason, FetchError, OnChange, Texts
 from rrdns.features.domain_sources.sql import SqlFetcher
+from rrdns.features.domain_sources.url import WebFetcher
 from rrdns.model.errors import ConflictingChangeError, NoListError, NotSavedError
 from rrdns.model.names import from_text
 from rrdns.service.service import Service
@@ -315,3 +316,33 @@ async def test_skipped_api_names_are_searched_again_only_if_a_change_affects_the
             assert service.view().sources["api"].odd == left
             await service.domains.remove([name])
         assert service.view().sources["api"].odd == 0
+
+
+async def test_accounts_of_one_panel_keep_their_lists_while_it_is_down(
+    stage: Stage, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    working = {"a", "b"}
+
+    async def fetch(fetcher: WebFetcher) -> Texts:
+        account = Path(fetcher._page.headers_file or "").name
+        if account not in working:
+            raise FetchError(FailureReason.UNREACHABLE, "the panel is down")
+        return {None: f"{account}.test".encode()}
+
+    def write(accounts: str) -> None:
+        _write(stage, *(f"url: {{url: 'http://p.test/', headers_file: {a}}}" for a in accounts))
+
+    def served(service: Service) -> list[str]:
+        lists = [each for name, each in service.domain_lists.lists.items() if "p.test" in name]
+        return ["".join(chr(name[1]) for name in domains) for domains in lists]
+
+    monkeypatch.setattr(WebFetcher, "fetch", fetch)
+    write("ab")
+    async with stage.running(state_directory=str(stage.path.parent)) as service:
+        await until(lambda: service.ready, "both lists")
+    working.clear()
+    # The new account c has no list, and must not get the copy that b leaves under its name.
+    for accounts in ("ab", "ba", "cba", "cba", "a"):
+        write(accounts)
+        async with stage.running(state_directory=str(stage.path.parent)) as service:
+            assert served(service) == [each.strip("c") for each in accounts]

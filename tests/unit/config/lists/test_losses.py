@@ -5,9 +5,11 @@ from dataclasses import replace
 import pytest
 from support.worlds.served import OWN_ZONE, PROFILE, content, loaded, names, write_zones
 
-from rrdns.config.lists.losses import losses
+from rrdns.config.lists.losses import ACCEPT_ADVICE, losses, refusal
 from rrdns.config.lists.served import decide
+from rrdns.config.zones import NO_RECORDS
 from rrdns.features.whole_zones.replacing import with_zones
+from rrdns.model.errors import Problem
 
 MANY = {"names": names(1000, "other")}
 OLD_URL, NEW_URL = "https://panel.test/v1", "https://panel.test/v2"
@@ -22,21 +24,17 @@ def served(tmp_path):
     return serve
 
 
-def _texts(before, after, accepted=()):
-    return [each.message.partition("; if that")[0] for each in losses(before, after, accepted)]
-
-
 def test_a_truncated_configuration(served):
     def own(count):
         return {zone: {"nameservers": {"ns1": "192.0.2.53"}} for zone in names(count, "zone")}
 
     zones = {"example.com": OWN_ZONE} | own(29)
     full = served({"names": names(30)}, zones=zones)
-    assert _texts(served(), full) == _texts(full, full) == []
+    assert losses(served(), full) == losses(full, full) == []
     assert (
-        _texts(full, served({"names": names(10)}, zones={"example.com": OWN_ZONE} | own(9))) == []
+        losses(full, served({"names": names(10)}, zones={"example.com": OWN_ZONE} | own(9))) == []
     )
-    assert _texts(full, served({"names": names(9)}, zones={"example.com": OWN_ZONE} | own(8))) == [
+    assert losses(full, served({"names": names(9)}, zones={"example.com": OWN_ZONE} | own(8))) == [
         "zones: 21 of 30 zones are gone",
         "domains: 21 of 30 domains are gone",
     ]
@@ -46,23 +44,23 @@ def test_a_truncated_configuration(served):
 def test_a_removed_list_counts_beside_a_larger_one(served, count, is_refused):
     before = served(MANY, OLD, contents={OLD_URL: content(names(count))})
     expected = [f"domains: {count} of the {count} domains of {OLD_URL} are gone"]
-    assert _texts(before, served(MANY)) == expected * is_refused
+    assert losses(before, served(MANY)) == expected * is_refused
 
 
 def test_a_new_address_must_work_however_short_the_list(served):
     before = served(MANY, OLD, contents={OLD_URL: content(names(3))})
-    assert _texts(before, served(MANY, NEW)) == [
+    assert losses(before, served(MANY, NEW)) == [
         f"domains: 3 of the 3 domains of {OLD_URL} are gone, and {NEW_URL} gave no domains"
     ]
-    assert _texts(before, served(MANY, NEW, contents={NEW_URL: content(names(2))})) == []
-    assert _texts(before, served(MANY, OLD, NEW, contents={OLD_URL: content(names(3))})) == []
+    assert losses(before, served(MANY, NEW, contents={NEW_URL: content(names(2))})) == []
+    assert losses(before, served(MANY, OLD, NEW, contents={OLD_URL: content(names(3))})) == []
 
 
 def test_a_renamed_profile_loses_no_domain_unasked(served):
     items, contents = (MANY, {"api": True}), {"api": content(names(2), "premium")}
     before = served(*items, contents=contents, profiles={"default": PROFILE, "premium": PROFILE})
     after = served(*items, contents=contents, profiles={"default": PROFILE, "gold": PROFILE})
-    (text,) = _texts(before, after)
+    (text,) = losses(before, after)
     assert text.startswith("profiles: 2 of the domains of api still use the profile premium")
 
 
@@ -70,8 +68,8 @@ def test_accepting_a_file_accepts_nothing_else(served, tmp_path):
     (tmp_path / "list").write_text("\n".join(names(60)))
     before = served({"file": "list"}, {"names": names(30, "own")})
     (tmp_path / "list").write_text("\n".join(names(5)))
-    assert _texts(before, served({"file": "list"}, {"names": names(30, "own")}), ["list"]) == []
-    assert _texts(before, served({"file": "list"}), ["list"]) == [
+    assert losses(before, served({"file": "list"}, {"names": names(30, "own")}), ["list"]) == []
+    assert losses(before, served({"file": "list"}), ["list"]) == [
         "domains: 30 of 90 domains are gone"
     ]
 
@@ -97,13 +95,13 @@ def test_each_directory_of_zones_counts_by_itself(served, tmp_path, had, has, pa
     before = served({"zone_files": "many/*"}, {"zone_files": "few/*"})
     write_zones(tmp_path / "few", names(has))
     after = served({"zone_files": "many/*"}, *[{"zone_files": pattern}] * bool(pattern))
-    assert _texts(before, after) == expected
+    assert losses(before, after) == expected
 
 
 def test_the_last_hosted_zone_and_a_catalog_under_a_new_name(served, tmp_path):
     write_zones(tmp_path / "zones", names(2))
     files = {"zone_files": "zones/*"}
-    assert _texts(served(files), served()) == ["zone_files: all hosted zones are gone"]
+    assert losses(served(files), served()) == ["zone_files: all hosted zones are gone"]
     old, new = (
         {"catalog": name, "primaries": [{"address": "192.0.2.5"}]}
         for name in ("a.panel", "b.panel")
@@ -114,6 +112,46 @@ def test_the_last_hosted_zone_and_a_catalog_under_a_new_name(served, tmp_path):
     before, after = served(files, old), served(files, new)
     before = replace(before, config=with_zones(before.config, {member.apex: member}))
     after = replace(after, config=replace(after.config, unloaded=frozenset(["b.panel"])))
-    assert _texts(before, after) == [
+    assert losses(before, after) == [
         "zones: 1 of the 1 hosted zones of a.panel are gone, and b.panel gave no domains"
     ]
+
+
+def test_a_truncated_list_under_a_new_address_beside_hosted_zones(served, tmp_path):
+    hosted, files = names(230, "shop"), {"zone_files": "zones/*"}
+    write_zones(tmp_path / "zones", hosted)
+    others = {"names": names(3000, "other")}
+    before = served(others, files, OLD, contents={OLD_URL: content(hosted + names(25))})
+    after = served(others, files, NEW, contents={NEW_URL: content(hosted[:5])})
+    assert losses(before, after) == [f"domains: 25 of the 255 domains of {OLD_URL} are gone"]
+    assert losses(before, served(others, files, NEW, contents={NEW_URL: content(hosted)})) == []
+
+
+def test_an_accepted_file_does_not_make_small_losses_large(served, tmp_path):
+    def serve(count, *items):
+        (tmp_path / "list").write_text("\n".join(names(count)))
+        return served({"file": "list"}, *items)
+
+    before, after = serve(500, MANY), serve(5, {"names": MANY["names"][25:]})
+    assert losses(before, after, ["list"]) == []
+
+
+def test_a_total_does_not_hide_losses_of_the_other_kind(served, tmp_path):
+    write_zones(tmp_path / "zones", names(2, "shop"))
+    before = served(MANY, OLD, {"zone_files": "zones/*"}, contents={OLD_URL: content(names(25))})
+    assert losses(before, served(MANY)) == [
+        "zone_files: all hosted zones are gone",
+        f"domains: 25 of the 25 domains of {OLD_URL} are gone",
+    ]
+
+
+def test_a_refusal_names_all_that_accepting_applies_in_one_line(tmp_path):
+    files = replace(
+        loaded(tmp_path),
+        held_back={"main.txt": "all 9 domains are gone"},
+        problems=(Problem("own.zone", 1, 1, "", NO_RECORDS),),
+    )
+    assert refusal(files, ["one loss", "another"]).message == (
+        "one loss; another; the zone file own.zone has no records; accepting also applies the list"
+        f" main.txt (all 9 domains are gone); {ACCEPT_ADVICE}"
+    )

@@ -44,7 +44,18 @@ def test_domains_that_have_become_hosted_zones_are_not_gone() -> None:
     old = _domains(*range(100))
     assert why_held_back(old, NO_DOMAINS, 10, old) is None
     assert why_held_back(old, _domains(*range(40)), 10, _domains(*range(40, 90))) is None
-    assert why_held_back(old, NO_DOMAINS, 10, _domains(*range(98))) == ("2 of 100 domains are gone")
+    assert why_held_back(old, NO_DOMAINS, 10, _domains(*range(98))) == (
+        "2 of 100 domains are gone, not counting 98 that remain as hosted zones"
+    )
+
+
+def test_missing_hosted_zones_count_towards_the_percentage() -> None:
+    old, hosted = _domains(*range(300)), _domains(*range(275))
+    assert why_held_back(old, _domains(0, 1), 10, hosted) == (
+        "25 of 300 domains are gone, not counting 273 that remain as hosted zones"
+    )
+    assert why_held_back(old, hosted, 10, hosted) is None
+    assert why_held_back(old, _domains(*range(295, 300)), 10, hosted) is None
 
 
 def test_nothing_can_be_lost_of_nothing() -> None:

@@ -62,7 +62,7 @@ def test_an_old_zone_does_not_return_where_something_else_has_its_place(path: Pa
     apex, profile = from_text("shop.test."), before.profiles["default"]
     gone = replace(before, zones={})
     assert with_last_good(gone, before, broken).zones.keys() == {apex}
-    assert with_last_good(replace(gone, domains={apex: profile}), before, broken).zones == {}
+    assert with_last_good(gone, before, broken, [apex]).zones == {}
     assert with_last_good(replace(gone, profiles={}), before, broken).zones == {}
     own = replace(gone, zones={apex: Zone(apex, profile.contents)})
     assert with_last_good(own, before, broken) is own
