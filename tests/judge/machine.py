@@ -2,10 +2,12 @@
 
 1. The table is right: see `observed.py`.
 2. A restart is no worse than a reload: both serve the same domains, and hold back the same losses.
+   Until it has read the sources again, the restarted server serves their last good contents.
 3. History leaves no trace: the answers follow from the sources' last good contents alone.
 4. No domain is lost, unless its source removed it within the limits or the operator accepted that.
 5. Unknown is not empty: a new server is not ready until each source has had content.
 6. The status is not OK while a domain that should be served is not.
+7. A change is refused or held back only if it loses many domains, a whole source or a profile.
 """
 
 import asyncio
@@ -26,8 +28,8 @@ from support.waiting import until
 from support.wire.queries import make_query
 from support.worlds.tables import expected
 
-from judge.model import EVERYTHING, HOSTED, Model, check_losses
-from judge.observed import answers
+from judge.model import EVERYTHING, HOSTED, Model, check_held, check_losses, check_refusal
+from judge.observed import answers, known_to
 from judge.server import Server
 from judge.surroundings import CATALOG, FILES, NODES, PATTERNS, Panel, Setup
 from rrdns.features.dnssec import COMPONENT as DNSSEC
@@ -254,20 +256,29 @@ class Judge(RuleBasedStateMachine):
         """Reload; then go back in time, restart instead, and compare."""
         saved = self.directory / "saved"
         self.server.copy_state(saved)
+        before = self.model.supplied()
+        known = {name for domains in self.model.good.values() for name in domains}
         self.reload()
-        reloaded = self._outcome()
+        reloaded, after = self._outcome(), self.model.supplied()
 
         async def restart():
             await self.server.stop()
             shutil.rmtree(self.server.state)
             saved.rename(self.server.state)
+            self.server.may_refresh.clear()
             await self.server.start()
             self.was_complete = False
-            await self.server.settle(CATALOG)
+            await self.service.publisher.published()
 
         self.run(restart())
+        early = known_to(self.service.publisher.table.snapshot, self.touched)
+        self.server.may_refresh.set()
+        self.run(self.server.settle(CATALOG))
         served, held, is_refused = self._outcome()
         assert is_refused == reloaded[2], "property 2: only one of them refuses the configuration"
+        kept = {name for source in after for name in after[source].keys() & before.get(source, ())}
+        assert early >= kept, "property 2: the saved lists lack domains"
+        assert early <= known | served.keys(), "property 2: the saved lists have removed domains"
         assert served == reloaded[0], "property 2: they serve different domains"
         # A restart forgets why a source was held back if it cannot be read now, and a start from
         # the last accepted configuration does not read the files.
@@ -301,8 +312,10 @@ class Judge(RuleBasedStateMachine):
         assert not (done.refused and accept), done.errors
         if done.refused:
             assert all("rrdns reload --accept" in error for error in done.errors), done.errors
+            check_refusal(self.model, self.setup)
         else:
             self.model.load(self.setup, done.held_back)
+            check_held(self.model, self.setup.files, done.held_back)
 
     # --- the properties ---------------------------------------------------------------------------
 
@@ -330,6 +343,7 @@ class Judge(RuleBasedStateMachine):
             self.run(action())
         self.run(self.server.settle(CATALOG))
         self.model.fetch(self.panel, self._held())
+        check_held(self.model, self.model.offered(self.panel), self._held())
         served = self._answers()
         check_losses(before, self.model, served, accepted)
         self._check_history(served)

@@ -1,7 +1,8 @@
 """The model: each source's last good content, and the answers that follow from it.
 
 The model does not predict whether the server holds a change back. It follows what the server
-reports, and checks that everything which was applied was allowed.
+reports, and checks that everything which was applied was allowed, and that each refusal had a
+reason.
 """
 
 from collections.abc import Collection, Mapping
@@ -13,6 +14,7 @@ from judge.surroundings import CATALOG, FILES, PATTERNS, Panel, Setup
 
 HOSTED = (*PATTERNS, CATALOG)
 EVERYTHING = "everything"
+_FEW = 20
 
 
 @dataclass
@@ -109,7 +111,7 @@ def check_losses(
         if not lost or source in accepted:
             continue
         about = f"property 4: {source} has lost {len(lost)} of {len(domains)} domains"
-        assert len(lost) <= max(20, len(domains) / 10), about
+        assert not _is_much(lost, domains), about
         if source not in (*HOSTED, "configuration", *FILES):
             profiles = {domains[name] for name in lost}
             assert profiles <= after.active.profiles.keys(), f"{about} with their profile"
@@ -117,3 +119,38 @@ def check_losses(
             assert now.get(source), f"{about}, and is empty"
         if source.startswith("sqlite:") and after.active.sql in after.sources:
             assert now.get(after.active.sql), f"{about} to a wrong address"
+
+
+def check_held(model: Model, offered: Mapping[str, Collection[str]], held: Collection[str]) -> None:
+    """Check that each held-back source is empty or has lost much (property 7), if it is known."""
+    supplied, setup = model.supplied(), model.active
+    # A zone file takes precedence over a member of the catalog.
+    in_files = {
+        name for pattern in PATTERNS if pattern in supplied for name in setup.files[pattern]
+    }
+    for source in offered.keys() & set(held):
+        taken = in_files if source == CATALOG else set()
+        old, new = supplied.get(source, {}).keys() - taken, set(offered[source]) - taken
+        assert old - new, f"property 7: {source} is held back, but has lost nothing"
+        assert not new or _is_much(old - new, old), (
+            f"property 7: {source} is held back for {len(old - new)} of {len(old)} domains"
+        )
+
+
+def check_refusal(model: Model, setup: Setup) -> None:
+    """Check that a refused setup takes away many domains, a whole source or a profile (property 7).
+
+    It counts what each source loses, even if another one has it, so it allows too much.
+    """
+    after = deepcopy(model)
+    after.load(setup, ())
+    before, now = model.supplied(), after.supplied()
+    lost = {source: before[source].keys() - now.get(source, {}).keys() for source in before}
+    count = sum(map(len, lost.values()))
+    is_emptied = any(names and not now.get(source) for source, names in lost.items())
+    is_renamed = count and setup.second != model.active.second
+    assert count > _FEW or is_emptied or is_renamed, f"property 7: refused for {count} domains"
+
+
+def _is_much(lost: Collection[str], domains: Collection[str]) -> bool:
+    return len(lost) > max(_FEW, len(domains) / 10)

@@ -80,6 +80,14 @@ def answers(table: Table, domains: Iterable[str], *, is_thorough: bool) -> dict[
     return found
 
 
+def known_to(snapshot: Snapshot, domains: Iterable[str]) -> set[str]:
+    """Return those of the domains that a snapshot serves, even before they are presigned."""
+    names = {domain: from_text(domain) for domain in domains}
+    return {
+        each for each, name in names.items() if name in snapshot.domains or name in snapshot.zones
+    }
+
+
 def _kind(snapshot: Snapshot, name: Name) -> tuple:
     """Return what decides how the table stores a domain."""
     profile, zones = snapshot.domains.get(name), snapshot.zones

@@ -52,6 +52,9 @@ class Server:
         self._stack = AsyncExitStack()
         self._running: Counter[type] = Counter()
         self._begun: Counter[type] = Counter()
+        # While this is clear, a source that has content is not read again.
+        self.may_refresh = asyncio.Event()
+        self.may_refresh.set()
         for name, value in _CONSTANTS.items():
             patch.setattr(f"rrdns.{name}", value)
         for name, value in REPLACEMENTS.items():
@@ -68,11 +71,18 @@ class Server:
             self._begun[kind] += 1
             self._running[kind] += 1
             try:
+                if kind is not PresigningService and not self._is_awaited(arguments[0]):
+                    await self.may_refresh.wait()
                 await method(*arguments)
             finally:
                 self._running[kind] -= 1
 
         patch.setattr(kind, name, counted)
+
+    def _is_awaited(self, reader) -> bool:
+        """Return whether a start waits for this reader, because its list has no saved copy."""
+        unloaded = self.service.publisher.config.unloaded
+        return isinstance(reader, ListSource) and reader.source.name in unloaded
 
     async def start(self) -> None:
         self.service = Service(load_or_recall(str(self.path)), RecordingNotifier(), forked_checker)

@@ -1,6 +1,7 @@
 """Runs the judge with a fixed seed, and shows that each of its properties notices a fault."""
 
 from contextlib import closing
+from dataclasses import replace
 
 import pytest
 from hypothesis import HealthCheck, Phase, settings
@@ -8,6 +9,7 @@ from hypothesis.stateful import run_state_machine_as_test
 
 from judge.machine import DOMAINS, Judge
 from judge.surroundings import CATALOG
+from rrdns.config.lists.outline import Outline
 
 pytestmark = pytest.mark.untraced
 FEW, MANY = DOMAINS[:3], DOMAINS[20:45]
@@ -52,11 +54,44 @@ def _accepted_loss_of_a_profile(judge):
     judge.accept_everything()
 
 
+def _fetched_changes_restart(judge):
+    judge.install([("sql", FEW, False)], is_signed=False)
+    judge.add("sql", MANY, is_second=False, load="nothing")
+    judge.remove("sql", FEW, load="nothing")
+    judge.restart()
+
+
+def _small_removals(judge):
+    judge.install([(each, FEW, False) for each in ("sql", "a.txt")], is_signed=False)
+    judge.remove("sql", FEW[:1], load="nothing")
+    judge.remove("a.txt", FEW[:1], load="reload")
+
+
+def _small_removal_from_the_configuration(judge):
+    judge.install([("configuration", FEW, False)], is_signed=False)
+    judge.remove("configuration", FEW[:1], load="reload")
+
+
+def _renamed_profile_restart(judge):
+    judge.install([("api", FEW, True), ("a.txt", MANY, False)], is_signed=False)
+    judge.rename_profile(in_database=False, load="restart")
+
+
+def _outline_without_profiles(files, texts, real=Outline.of):
+    return real(replace(files, config=replace(files.config, profiles={})), texts)
+
+
+def _any_loss(lost, *_):
+    return lost > 0
+
+
 @pytest.mark.parametrize(
     ("number", "steps", "function", "fault"),
     [
         (1, _signed_api_domains_restart, "table.compiler._reprofiled_domains", lambda *_: ()),
         (2, _wrong_address, "service.cold_start.losses", lambda *_: []),
+        (2, _fetched_changes_restart, "service.lists.SavedLists.keep_changes", lambda *_: True),
+        (2, _renamed_profile_restart, "config.lists.outline.Outline.of", _outline_without_profiles),
         (3, _hosted_for_a_while, "service.publisher.with_subdomains", lambda config, _: config),
         (4, _wrong_address, "service.lists.losses", lambda *_: []),
         (
@@ -66,6 +101,8 @@ def _accepted_loss_of_a_profile(judge):
             lambda _, config: config,
         ),
         (6, _accepted_loss_of_a_profile, "service.lists.SkippedNames.concerns", lambda _: []),
+        (7, _small_removals, "config.lists.shrinking.is_much", _any_loss),
+        (7, _small_removal_from_the_configuration, "config.lists.losses.is_much", _any_loss),
     ],
 )
 def test_a_planted_fault_breaks_its_property(monkeypatch, number, steps, function, fault):
@@ -74,3 +111,11 @@ def test_a_planted_fault_breaks_its_property(monkeypatch, number, steps, functio
     monkeypatch.setattr(f"rrdns.{function}", fault)
     with closing(Judge()) as judge, pytest.raises(AssertionError, match=f"property {number}:"):
         steps(judge)
+
+
+def test_a_catalog_that_a_restart_removed_does_not_return_from_the_disk():
+    with closing(Judge()) as judge:
+        judge.install([(CATALOG, FEW, False), ("first/*", MANY[:1], False)], is_signed=False)
+        judge.turn_off_or_on(CATALOG, load="restart")
+        judge.fail_or_recover(CATALOG)
+        judge.turn_off_or_on(CATALOG, load="restart")
