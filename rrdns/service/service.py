@@ -275,11 +275,12 @@ class Service:
         With `accept`, it is activated even if it has lost too many zones or domains.
         """
         done = await self.reloads.reload(Accept(everything=accept))
+        warnings = list(done.warnings)
         if accept:
-            await self._accepted.save_now()
+            warnings += await self._accepted.save_now()
         else:
             await self._accepted.saved()
-        warnings = [*done.warnings, *(concern.text for concern in self._restart.status().concerns)]
+        warnings += (concern.text for concern in self._restart.status().concerns)
         return replace(done, warnings=warnings, restart_needed=self._restart.keys)
 
     async def override(self, request: OverrideRequest) -> OverrideResult:

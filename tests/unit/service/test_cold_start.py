@@ -243,7 +243,6 @@ async def test_an_accepted_loss_that_cannot_be_saved_is_reported(
         full = Mock(side_effect=OSError(28, "No space left on device"))
         monkeypatch.setattr(f"rrdns.store.{failing}", full)
         file.write_text("")
-        await service.reload(accept=True)
-        (warning,) = await service._accepted.save_now()
-        assert "a restart would undo this reload" in warning
+        done = await service.reload(accept=True)
+        (warning,) = (each for each in done.warnings if "a restart would undo" in each)
         assert warning.endswith("No space left on device")
