@@ -28,7 +28,7 @@ HOSTED = "$ORIGIN shop.test.\n@ 60 SOA ns.panel.test. root 1 7200 900 604800 60\
 
 @pytest.fixture
 async def world(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> AsyncIterator[SigningStage]:
-    async def no_replies(queries, _seconds):
+    async def no_replies(queries, _seconds, **_):
         return [{} for _ in queries]
 
     monkeypatch.setattr(first_keys, "query_peer_keys", no_replies)
