@@ -28,6 +28,7 @@ from rrdns.model.targets import (
     CheckKind,
     CheckWarning,
     Dane,
+    Envelope,
     Memory,
     ProbeResult,
     ProbeSettings,
@@ -163,7 +164,8 @@ def step(
     at = state.suspicion.since if state.suspicion and kind is CheckKind.TRANSACTION else now
     check = after_result(state.checks[kind], result, at, rules(kind, settings))
     before, checks = state, {**state.checks, kind: check}
-    state = replace(state, checks=checks, memory=result.memory or _remembered(state.memory, result))
+    memory = result.memory or _remembered(state.memory, result, settings)
+    state = replace(state, checks=checks, memory=memory)
     if kind is CheckKind.FAST and before.fast.verdict is Verdict.DOWN and check.successes:
         state = _recovering(state, before.fast, now, settings)
     elif kind is CheckKind.TRANSACTION:
@@ -194,10 +196,18 @@ def suspected(state: TargetState, result: ProbeResult, now: float) -> TargetStat
     return replace(state, suspicion=Suspicion(result, failure, now), memory=memory)
 
 
-def _remembered(memory: Memory, result: ProbeResult) -> Memory:
+def _remembered(memory: Memory, result: ProbeResult, settings: ProbeSettings) -> Memory:
     """Return the memory after a result that brings none: that of a check without a message."""
-    has_recipient = result.spellings is not None and result.spellings.envelope.recipient
-    return memory._replace(recipient=True) if result.ok and has_recipient else memory
+    if result.ok and result.spellings and result.spellings.envelope == _envelope(settings):
+        return memory._replace(recipient=result.spellings.envelope)
+    return memory
+
+
+def _envelope(settings: ProbeSettings) -> Envelope | None:
+    """Return the envelope with the configured recipient; that of the transaction comes first."""
+    if settings.transaction and settings.transaction.recipient:
+        return Envelope(settings.transaction.sender or "", settings.transaction.recipient)
+    return Envelope("", settings.recipient) if settings.recipient else None
 
 
 def _recovering(
@@ -371,6 +381,7 @@ def configured(state: TargetState, settings: ProbeSettings, now: float) -> Targe
         refused=state.memory.refused.intersection(samples),
         accepted=state.memory.accepted.intersection(samples),
         control=state.memory.control if samples else None,
+        recipient=state.memory.recipient if state.memory.recipient == _envelope(settings) else None,
     )
     must_pass = state.must_pass.intersection(checks)
     state = replace(state, checks=checks, memory=memory, must_pass=must_pass)

@@ -299,7 +299,7 @@ class Memory(NamedTuple):
       those that it took last time.
     - `control` is True once it has accepted the control message, False if it has only refused it.
     - `null_sender` and `postmaster` are True once it has accepted these in the default check.
-    - `recipient` is True once it has accepted a configured recipient in a check without messages.
+    - `recipient` is the configured envelope, once it has accepted that in a check without messages.
     - The other fields hold its latest reply if that refused the postmaster, the end of the pause,
       and the times of the recent refusals (monotonic seconds).
     """
@@ -309,7 +309,7 @@ class Memory(NamedTuple):
     control: bool | None = None
     null_sender: bool = False
     postmaster: bool = False
-    recipient: bool = False
+    recipient: "Envelope | None" = None
     postmaster_refusal: "ProbeResult | None" = None
     postmaster_paused_until: float = float("-inf")
     postmaster_refused_at: tuple[float, ...] = ()

@@ -111,7 +111,7 @@ def _acceptances(memory: Memory) -> Entry:
         "control": memory.control,
         "null_sender": memory.null_sender or None,
         "postmaster": memory.postmaster or None,
-        "recipient": memory.recipient or None,
+        "recipient": memory.recipient,
     }
     return {key: answer for key, answer in answers.items() if answer is not None}
 
@@ -159,7 +159,7 @@ def _with_memory(state: TargetState, entry: Entry) -> TargetState:
         control=None if entry.get("control") is None else bool(entry["control"]),
         null_sender=bool(entry.get("null_sender") or entry.get("postmaster")),
         postmaster=bool(entry.get("postmaster")),
-        recipient=bool(entry.get("recipient")),
+        recipient=Envelope(*map(str, entry["recipient"])) if entry.get("recipient") else None,
     )
     return replace(state, memory=memory)
 

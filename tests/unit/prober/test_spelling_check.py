@@ -10,7 +10,7 @@ from support.stages.clocks import fast_forward, in_idle_time
 
 from rrdns.health import spellings
 from rrdns.health.fleet import Fleet
-from rrdns.health.state import new_state, step
+from rrdns.health.state import configured, new_state, step
 from rrdns.model.targets import Check, CheckKind, Reason, Sample, TransactionSettings, Verdict
 from rrdns.prober.probe import probe
 from rrdns.prober.spelling_check import check_recipient, has_turn
@@ -141,6 +141,16 @@ async def test_an_accepted_recipient_is_remembered_after_its_table_is_lost(name)
         assert await checker.run(2) is Verdict.DOWN
     expected = "control" if name == "samples" else "recipient"
     assert checker.state.memory.accepted_before == [expected]
+
+
+@pytest.mark.parametrize("name", ["no samples", "null sender", "rcpt"])
+async def test_an_accepted_recipient_says_nothing_about_another_envelope(name):
+    async with checked(Node(), name) as checker:
+        await checker.run()
+    assert configured(checker.state, CHECKS[name], 0.0).memory.accepted_before == ["recipient"]
+    for change in ({"recipient": "new@check.example"}, {"sender": "new@monitor.example"}):
+        changed = replace(CHECKS[name], transaction=replace(PLAIN, **change))
+        assert configured(checker.state, changed, 0.0).memory.accepted_before == []
 
 
 @each_check

@@ -6,7 +6,16 @@ from pathlib import Path
 import pytest
 from support.worlds.assessments import fast_state, fresh
 
-from rrdns.model.targets import Check, CheckKind, Memory, ProbeResult, Reason, TargetKey, Verdict
+from rrdns.model.targets import (
+    Check,
+    CheckKind,
+    Envelope,
+    Memory,
+    ProbeResult,
+    Reason,
+    TargetKey,
+    Verdict,
+)
 from rrdns.store.verdicts import EXPIRY_SECONDS, VerdictFile
 
 UP = TargetKey("192.0.2.1", 25, Check.EHLO)
@@ -49,7 +58,7 @@ def test_verdicts_expire_after_five_minutes_by_their_last_probe(tmp_path: Path) 
         (Memory(frozenset({"gtube"}), control=True),) * 2,
         (Memory(frozenset({"gtube"}), control=False),) * 2,
         (Memory(null_sender=True),) * 2,
-        (Memory(recipient=True),) * 2,
+        (Memory(recipient=Envelope("", "probe@check.example.com")),) * 2,
         # Earlier releases saved only the postmaster, which implies the sender.
         (Memory(postmaster=True), Memory(null_sender=True, postmaster=True)),
     ],
