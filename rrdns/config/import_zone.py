@@ -279,9 +279,12 @@ def _plain_text(rdata: bytes) -> str | None:
         if len(text) % _STRING_BYTES or (text and not string):
             return None
         text += string
-    # The configuration trims SPF and similar records, and turns their tabs into spaces.
-    odd = not text.isascii() or set(text) & set(b'"\\\t\r\n') or text != text.strip()
-    return None if odd else text.decode("ascii")
+    # The configuration turns the tabs of SPF and similar records into spaces.
+    if not text.isascii() or set(text) & set(b'"\\\t\r\n'):
+        return None
+    plain = text.decode("ascii")
+    # It also trims them, but not inside quotes.
+    return plain if plain == plain.strip() else f'"{plain}"'
 
 
 # --- YAML -------------------------------------------------------------------------------------

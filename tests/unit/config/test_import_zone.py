@@ -252,6 +252,11 @@ def test_texts_keep_their_white_space(tmp_path: Path, text: str) -> None:
     assert rrsets[b""][16].rdatas == zone_of(HEAD + record)[APEX][16].rdatas
 
 
+def test_a_text_that_ends_in_a_blank_stays_readable() -> None:
+    zone = imported_zone(HEAD + '@ TXT "v=spf1 -all "\n')
+    assert "v=spf1 -all " in configuration([zone], [], rdata_text)
+
+
 def test_the_strings_of_a_mail_key_become_one_text(tmp_path: Path) -> None:
     # A DKIM key, split into several strings as opendkim-genkey writes it.
     key = f'_x._domainkey TXT ( "v=DKIM1; k=rsa; " "p={"K" * 250}" "{"K" * 20}" )\n'
