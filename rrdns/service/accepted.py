@@ -81,6 +81,9 @@ class AcceptedConfiguration(Component):
             return []
         self._saver.skip_pause()
         error = await self._saver.save_within(_ACCEPT_SECONDS)
+        if self._state_directory.is_optional or not self._publisher.config.sources.keep:
+            # A start compares the files with nothing, so it applies the loss too.
+            return []
         error = error or self._domain_lists.kept_lists.write_error
         return [f"not saved yet, so a restart would undo this reload: {error}"] if error else []
 

@@ -246,3 +246,23 @@ async def test_an_accepted_loss_that_cannot_be_saved_is_reported(
         done = await service.reload(accept=True)
         (warning,) = (each for each in done.warnings if "a restart would undo" in each)
         assert warning.endswith("No space left on device")
+
+
+@pytest.mark.parametrize("why", ["the default directory is missing", "lists are not kept"])
+async def test_no_warning_of_a_restart_that_would_undo_nothing(
+    stage: Stage, monkeypatch: pytest.MonkeyPatch, why: str
+) -> None:
+    state, file = stage.path.parent / "state", stage.path.parent / "domains.txt"
+    file.write_text("one.test\n")
+    _write(stage, state)
+    if why == "lists are not kept":
+        stage.path.write_text(stage.path.read_text() + "sources: {keep: false}\n")
+    else:
+        monkeypatch.setattr("rrdns.store.state_directory.DEFAULT_STATE_DIRECTORY", str(state))
+    monkeypatch.setattr("rrdns.service.privileges.create_as_root", lambda *_: None)
+    async with stage.running(state_directory=str(state)) as service:
+        file.write_text("")
+        done = await service.reload(accept=True)
+    assert not state.exists()
+    assert _domains(load_or_recall(str(stage.path))) == []
+    assert not [each for each in done.warnings if "a restart would undo" in each]
