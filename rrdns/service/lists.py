@@ -259,7 +259,10 @@ class DomainLists(Component):
                 config = complete(config)
             after = replace(after, config=config)
             if not accept.everything and (lost := losses(before, after, accept.files)):
-                raise ConfigError([refusal(loaded, lost)])
+                # A file that this reload was to accept stays held back too.
+                held = {name: why for name, why in self.held_files.items() if name in accept.files}
+                refused = replace(loaded, held_back={**held, **loaded.held_back})
+                raise ConfigError([refusal(refused, lost)])
             lists.update(after.lists)
             return config
 

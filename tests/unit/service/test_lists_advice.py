@@ -7,6 +7,7 @@ from support.stages.service import Stage
 from support.waiting import until
 from support.worlds.served import names
 
+from rrdns.model.errors import NoListError
 from rrdns.service.cold_start import load_or_recall
 from rrdns.service.service import Service
 
@@ -52,6 +53,16 @@ async def test_a_refusal_names_the_held_back_lists(stage: Stage, directory: Path
     stale = load_or_recall(str(stage.path)).stale
     assert MAIN in stale
     assert "any fetched list" in stale
+
+
+async def test_a_file_whose_acceptance_was_refused_is_named(stage: Stage, directory: Path) -> None:
+    async with stage.running() as service:
+        (directory / "main.txt").write_text("")
+        await service.reload()
+        stage.path.write_text(stage.path.read_text().removesuffix(LOSS))
+        with pytest.raises(NoListError):
+            await service.domains.accept("main.txt")
+        assert MAIN in service.view().reload.last_error
 
 
 async def test_an_emptied_zone_file_names_them_too(stage: Stage, directory: Path) -> None:
