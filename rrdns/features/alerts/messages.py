@@ -53,7 +53,7 @@ _DISCORD_CHARACTERS: Final = 1900
 _CHAT_CHARACTERS: Final = 3900
 # Matches the start of a chat mention, such as @channel or <!here>, but not the @ of a mail address.
 _MENTION: Final = re.compile(r"(?<![^\W_])@|@(?=here|everyone)|<(?=!)")
-_BRACKETED_ADDRESS: Final = re.compile(r"<([\w.+=-]+@[\w.-]+)>")
+_BRACKETED_NAME: Final = re.compile(r"<([\w.+=@:\[\]-]*)>")
 # A command between backticks. An argument that is quoted for the shell may contain one too.
 _COMMAND: Final = re.compile(r"""`(?:'[^']*'|"'"|[^`])*`?""")
 
@@ -369,8 +369,8 @@ def chat(message: Mapping[str, Any]) -> dict[str, str]:
     subject, text = map(without_mentions, mail(message))
     first = f"{plain_line(subject)}\n"
     # Slack needs entities for < and >, but Markdown does not decode them in a code block. Spare the
-    # commonest case, an address in an SMTP reply.
-    spared = _BRACKETED_ADDRESS.sub("\u2039\\1\u203a", text)
+    # commonest case: the address, HELO name or client that an SMTP reply rejects.
+    spared = _BRACKETED_NAME.sub("\u2039\\1\u203a", text)
     escaped_first, escaped = escape(first, quote=False), escape(spared, quote=False)
     return {
         "text": escaped_first + code_block(escaped, _CHAT_CHARACTERS - len(escaped_first)),

@@ -307,6 +307,7 @@ def test_outside_text_is_no_markup_in_a_chat(key, padding) -> None:
     assert "why: **a** _b_ ~~c~~ ||d|| [e](//f.test)" in "".join(body)
 
 
-def test_an_address_in_a_reply_needs_no_entities_in_a_chat() -> None:
-    text = chat(with_notes(reason="550 <postmaster@a.test>: unknown"))["text"]
-    assert "550 \u2039postmaster@a.test\u203a: unknown" in text
+@pytest.mark.parametrize("what", ["postmaster@a.test", "ns1.a.test", "unknown[2001:db8::1]", ""])
+def test_what_a_reply_rejects_needs_no_entities_in_a_chat(what) -> None:
+    text = chat(with_notes(reason=f"550 <{what}>: rejected"))["text"]
+    assert f"550 \u2039{what}\u203a: rejected" in text
