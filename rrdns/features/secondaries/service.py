@@ -373,10 +373,11 @@ class Secondaries(Component):
             ahead=len(tracked.evidence.ahead) + len(differing),
             refuses=not notifier.is_open
             and tracked.last is None
-            and not notifier.results["ok"]
+            # One without the catalog may carry only some zones, and accepts NOTIFY for those.
+            and (notifier.uses_catalog or not notifier.results["ok"])
             and notifier.last is not None
             # Servers refuse with different codes: NSD sends NXDOMAIN for an unknown zone.
-            and notifier.last.result != "timeout",
+            and notifier.last.result not in ("ok", "timeout"),
         )
 
 

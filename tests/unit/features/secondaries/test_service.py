@@ -104,6 +104,11 @@ async def test_one_that_accepts_notify_for_some_zone_does_not_refuse_all() -> No
         for result in ("ok", "notauth"):
             tracked.notifier._note(result)
         assert not secondaries.states()[0].refuses
+        # It knows the catalog, but has not transferred it, and so has none of its zones.
+        tracked.notifier.uses_catalog = True
+        assert secondaries.states()[0].refuses
+        tracked.notifier._note("ok")
+        assert not secondaries.states()[0].refuses
 
 
 async def test_a_postponed_serial_step_does_not_wait_for_a_slow_sample() -> None:
