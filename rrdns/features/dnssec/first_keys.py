@@ -225,13 +225,14 @@ async def _query(
     queries: Mapping[Holder, PeerKeyQuery],
     shared: Mapping[Holder, Keys],
     seconds: float,
-) -> tuple[dict[Holder, Seen], dict[Holder, str | None], set[tuple[Name, Endpoint]]]:
+) -> tuple[dict[Holder, Seen], dict[Holder, str | None], set[tuple[Holder, Endpoint]]]:
     """Query the peers and the parent zones for existing keys.
 
     Returns the peers' DNSKEYs by zone, and a message for each zone whose parent has a DS record
     that matches none of this server's keys. That is None for the other zones, and absent if the
-    lookup failed. The third result has the zones and peers whose SERVFAIL counts as "no key": the
-    parent has just shown no foreign DS, so they only wait for a key, as this server does.
+    lookup failed. The third result has the zones and servers that count as "no key", because the
+    parent has just shown no foreign DS. Those that answer SERVFAIL only wait for a key, as this
+    server does. A secondary that does not serve the zone may never carry it.
     """
     resolver = config.dnssec.parent_resolver
     if resolver is not None and is_example(resolver.address):
@@ -262,8 +263,10 @@ async def _query(
         with suppress(ResolverUnavailableError, TimeoutError):
             await asyncio.wait_for(poller, seconds)
     cleared = {holder for holder, why in parents.items() if resolver is not None and why is None}
-    keyless = {(apex, server) for apex, server in servfails if apex in cleared}
-    return dict(zip(queries, replies, strict=True)), parents, keyless
+    seen = dict(zip(queries, replies, strict=True))
+    absent = {(each, one) for each in seen for one in secondaries(config) if one not in seen[each]}
+    keyless = {(apex, server) for apex, server in servfails | absent if apex in cleared}
+    return seen, parents, keyless
 
 
 def unreachable_warning(holder: Holder, query: PeerKeyQuery) -> str | None:

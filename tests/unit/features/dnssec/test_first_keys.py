@@ -228,3 +228,25 @@ def test_a_later_peer_leaves_the_key_to_the_first_once_the_old_ds_is_gone(tmp_pa
             config, directory, [ZONE], 5, is_start=False, signed_elsewhere={ZONE}
         )
     assert (keys, type(refusals[ZONE])) == ({}, SilentPeerError)
+
+
+@pytest.mark.parametrize(
+    ("role", "has_resolver", "gets_key"),
+    [("secondary", True, True), ("secondary", False, False), ("peer", True, False)],
+)
+def test_a_secondary_without_the_zone_does_not_block_once_the_old_ds_is_gone(
+    tmp_path, role, has_resolver, gets_key
+) -> None:
+    with fake_resolver() as parent, fake_resolver() as server:
+        server.refusing.add("example.com.")
+        setting = f"parent_resolver: '{parent.endpoint}'" if has_resolver else ""
+        configured(tmp_path, "ns1.example.net.: []", setting)
+        address, port = server.endpoint[:2]
+        with config_path(tmp_path).open("a") as file:
+            if role == "peer":
+                file.write(f"other_servers: ['{server.endpoint}']\n")
+            else:
+                file.write(f"transfers: {{secondaries: [{{address: {address}, port: {port}}}]}}\n")
+        config, directory = load(config_path(tmp_path)).config, KeyDirectory(tmp_path / "keys")
+        keys, _ = first_keys(config, directory, [ZONE], 5, is_start=False, signed_elsewhere={ZONE})
+    assert bool(keys) is gets_key
