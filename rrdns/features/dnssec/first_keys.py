@@ -162,7 +162,8 @@ def _query_peers(
         begun, seconds = time.monotonic(), _START_SECONDS if is_start else _SECONDS
         seen, parents, keyless = asyncio.run(_query(config, queries, shared, seconds))
         for holder, each in seen.items():
-            why = _foreign_key_message(config, holder, each, shared[holder]) or parents.get(holder)
+            # The parent's DS comes first: it makes unsigned answers bogus, which sends a page.
+            why = parents.get(holder) or _foreign_key_message(config, holder, each, shared[holder])
             if why is not None:
                 refusals[holder] = ForeignKeyError(why)
             elif holder in signed_elsewhere:

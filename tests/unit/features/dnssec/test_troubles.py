@@ -15,6 +15,7 @@ from rrdns.features.dnssec.key_directory import KeyDirectory
 from rrdns.features.dnssec.service import Signings
 from rrdns.features.dnssec.store import SignedFile
 from rrdns.features.dnssec.troubles import key_troubles
+from rrdns.model.endpoints import Endpoint
 from rrdns.model.names import from_text
 
 OLD_DS = f"60 DS 9369 13 2 {'ab' * 32}"
@@ -88,6 +89,23 @@ async def test_an_old_ds_pages_for_an_own_zone_but_not_for_a_customer(world: Sig
         await world.reload()
         assert from_text("plain.test.") not in world.signing.current.withheld
         assert sorted(kinds(world)) == ["key", "signing"]
+
+
+async def test_unsigned_answers_below_a_ds_page_although_a_peer_signs(
+    world: SigningStage, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    async def signed_by_peer(queries, _seconds, **_):
+        return [{Endpoint("192.0.2.54", 53): {make_key(each.apex).dnskey}} for each in queries]
+
+    with fake_resolver(f"plain.test. {OLD_DS}") as parent:
+        world.write(f"parent_resolver: '{parent.endpoint}'")
+        await world.start()
+        monkeypatch.setattr(first_keys, "query_peer_keys", signed_by_peer)
+        text = world.path.read_text()
+        world.path.write_text(text.replace("plain.test: {", "plain.test: {dnssec: true, "))
+        await world.reload()
+        assert not world.signing.current.withheld
+        assert kinds(world) == ["signing"]
 
 
 @pytest.mark.parametrize("holder", [ZONE, "default"])
