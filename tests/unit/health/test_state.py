@@ -6,14 +6,16 @@ from hypothesis import strategies as st
 from support.worlds.assessments import fast_step, fresh
 
 from rrdns.health.check_state import valid_seconds
-from rrdns.health.state import TargetState, expired, next_seconds
+from rrdns.health.state import TargetState, configured, expired, new_state, next_seconds, step
 from rrdns.model.targets import (
     Check,
     CheckKind,
     Dane,
+    Envelope,
     ProbeResult,
     ProbeSettings,
     Reason,
+    Spellings,
     TlsaRecords,
     Verdict,
 )
@@ -248,3 +250,11 @@ def test_a_certificate_counts_for_each_host_alone() -> None:
     assert state.assessment.invalid_for == {"mx2"}
     assert not expired(state, 1000.0, required).assessment.invalid_for
     assert not fast_step(state, certificates(mx2=False), 5.0, SETTINGS).assessment.invalid_for
+
+
+def test_an_accepted_recipient_is_remembered_until_another_is_configured() -> None:
+    first, second = (ProbeSettings(check=Check.RCPT, recipient=f"{user}@a.test") for user in "ab")
+    passed = ProbeResult(Reason.OK, spellings=Spellings(Envelope("", first.recipient)))
+    state = step(new_state(first, 0.0), CheckKind.FAST, passed, 1.0, first)
+    assert configured(state, first, 2.0).memory.accepted_before == ["recipient"]
+    assert configured(state, second, 2.0).memory.accepted_before == []
