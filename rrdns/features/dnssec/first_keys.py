@@ -263,7 +263,9 @@ async def _query(
     if poller is not None:
         with suppress(ResolverUnavailableError, TimeoutError):
             await asyncio.wait_for(poller, seconds)
-    cleared = {holder for holder, why in parents.items() if resolver is not None and why is None}
+    # The parents of a profile's domains are not asked, so they may have the DS of its lost key.
+    asked = (holder for holder in parents if resolver is not None and isinstance(holder, bytes))
+    cleared: set[Holder] = {holder for holder in asked if parents[holder] is None}
     seen = dict(zip(queries, replies, strict=True))
     absent = {(each, one) for each in seen for one in secondaries(config) if one not in seen[each]}
     keyless = {(apex, server) for apex, server in servfails | absent if apex in cleared}

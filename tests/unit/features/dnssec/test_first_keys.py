@@ -250,3 +250,20 @@ def test_a_secondary_without_the_zone_does_not_block_once_the_old_ds_is_gone(
         config, directory = load(config_path(tmp_path)).config, KeyDirectory(tmp_path / "keys")
         keys, _ = first_keys(config, directory, [ZONE], 5, is_start=False, signed_elsewhere={ZONE})
     assert bool(keys) is gets_key
+
+
+def test_a_profile_that_was_signed_elsewhere_waits_for_a_secondary_without_its_domain(
+    tmp_path,
+) -> None:
+    with fake_resolver() as parent, fake_resolver() as secondary:
+        secondary.refusing.add("new.test.")
+        configured(tmp_path, "ns1.example.net.: []", f"parent_resolver: '{parent.endpoint}'")
+        address, port = secondary.endpoint[:2]
+        with config_path(tmp_path).open("a") as file:
+            file.write("domains: [{names: [new.test]}]\n")
+            file.write(f"transfers: {{secondaries: [{{address: {address}, port: {port}}}]}}\n")
+        config, directory = load(config_path(tmp_path)).config, KeyDirectory(tmp_path / "keys")
+        keys, refusals = first_keys(
+            config, directory, ["default"], 5, is_start=False, signed_elsewhere={"default"}
+        )
+    assert (keys, type(refusals.get("default"))) == ({}, ForeignKeyError)
