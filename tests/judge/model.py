@@ -112,7 +112,9 @@ def check_losses(
             continue
         about = f"property 4: {source} has lost {len(lost)} of {len(domains)} domains"
         assert not _is_much(lost, domains), about
-        if source not in (*HOSTED, "configuration", *FILES):
+        # A source that is turned off takes its domains along, whatever becomes of their profile.
+        is_off = ("sql" if source.startswith("sqlite:") else source) in after.active.off
+        if source not in (*HOSTED, "configuration", *FILES) and not is_off:
             profiles = {domains[name] for name in lost}
             assert profiles <= after.active.profiles.keys(), f"{about} with their profile"
         if source in after.sources and source != "configuration":

@@ -119,3 +119,11 @@ def test_a_catalog_that_a_restart_removed_does_not_return_from_the_disk():
         judge.turn_off_or_on(CATALOG, load="restart")
         judge.fail_or_recover(CATALOG)
         judge.turn_off_or_on(CATALOG, load="restart")
+
+
+def test_a_small_source_may_be_removed_together_with_its_profile():
+    with closing(Judge()) as judge:
+        judge.install([("sql", FEW, True), ("a.txt", MANY, False)], is_signed=False)
+        judge.rename_profile(in_database=False, load="nothing")
+        judge.turn_off_or_on("sql", load="reload")
+        assert judge.served.keys() == set(MANY)
