@@ -342,7 +342,7 @@ class Judge(RuleBasedStateMachine):
         if action is not None:
             self.run(action())
         self.run(self.server.settle(CATALOG))
-        self.model.fetch(self.panel, self._held())
+        self.model.fetch(self.panel, self._held(), accepted)
         check_held(self.model, self.model.offered(self.panel), self._held())
         served = self._answers()
         check_losses(before, self.model, served, accepted)

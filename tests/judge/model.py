@@ -23,11 +23,13 @@ class Model:
 
     - `active` is the setup that the server last accepted.
     - `good` maps each source that has content to its domains, and those to their profiles.
+    - `held` has the same for the fetched versions that are held back.
     - `api` is the API's list, which survives while the API is turned off.
     """
 
     active: Setup = field(default_factory=Setup)
     good: dict[str, dict[str, str]] = field(default_factory=dict)
+    held: dict[str, dict[str, str]] = field(default_factory=dict)
     api: dict[str, str] = field(default_factory=dict)
 
     @property
@@ -60,9 +62,15 @@ class Model:
             offered[CATALOG] = dict.fromkeys(panel.members, active.second)
         return {source: offered[source] for source in self.sources if source in offered}
 
-    def fetch(self, panel: Panel, held: Collection[str]) -> None:
-        """Note that the server has read all sources again."""
-        self.good |= {name: each for name, each in self.offered(panel).items() if name not in held}
+    def fetch(self, panel: Panel, held: Collection[str], accepted: Collection[str]) -> None:
+        """Note that the server has read all sources again, after the operator `accepted` some."""
+        offered = self.offered(panel)
+        for name in self.held.keys() & self.sources:
+            # The version that was held back can be accepted even if its source has failed since.
+            if name in held or name in accepted or EVERYTHING in accepted:
+                offered.setdefault(name, self.held[name])
+        self.held = {name: each for name, each in offered.items() if name in held}
+        self.good |= {name: each for name, each in offered.items() if name not in held}
         if CATALOG in self.good:
             self.good[CATALOG] = dict.fromkeys(self.good[CATALOG], self.active.second)
 
