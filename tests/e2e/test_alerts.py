@@ -39,7 +39,10 @@ from rrdns.features.alerts.messages import Conditions
 alerts.EVALUATION_SECONDS, standing.CALM_SECONDS = 0.5, 6.0
 others._ROUND_SECONDS, others._AGAIN_SECONDS = 2.0, 0.5
 patient = Conditions.after_seconds
-Conditions.after_seconds = lambda *rule: 2 if 0 < patient(*rule) <= 45 else 3600
+def after_seconds(conditions, name):
+    is_urgent = 0 < patient(conditions, name) <= 45 or name == "RrdnsOtherServerSilent"
+    return 2 if is_urgent else 3600
+Conditions.after_seconds = after_seconds
 main()
 """
 BLOCK = """\
