@@ -30,9 +30,10 @@ dns.example.test. A {PARENT}
 """
 PARENT_ZONE = f"{SOA}@ NS dns\ndns A {PARENT}\n@ MX 10 mx1\n@ MX 20 mx2\n"
 PLAIN_RECORDS = [f"{name}.example.test. IN A {address}" for name, address in NODES.items()]
-# The alert would otherwise wait for three minutes, and last for one after its cause has gone.
+ALERTS = ("RrdnsDelegationBroken", "RrdnsDelegationIncomplete")
+# The alerts would otherwise wait for minutes, and last for one after their cause has gone.
 QUICK_ALERT = prelude(
-    f"{without_alert_delay('RrdnsDelegationBroken')}\n"
+    f"{without_alert_delay(*ALERTS)}\n"
     "sys.modules['rrdns.features.alerts.lifecycle'].CALM_SECONDS = 1.0"
 )
 # Without a cache, a change in the parent zone is visible at once.
@@ -104,11 +105,11 @@ class Deployment:
         return rrdns("-c", str(path), *words, prefix=self.space.command())
 
     def alerts(self):
-        """Return the name and code of each active RrdnsDelegationBroken."""
+        """Return the name and code of each active alert about the delegation."""
         return {
             (alert["labels"]["name"].rstrip("."), alert["labels"]["code"])
             for alert in self.status()["alerts"]["active"]
-            if alert["alertname"] == "RrdnsDelegationBroken"
+            if alert["alertname"] in ALERTS
         }
 
 

@@ -112,12 +112,12 @@ def with_constants(values):
     )
 
 
-def without_alert_delay(name):
-    """Return code for `prelude` that lets one alert fire as soon as its condition holds."""
+def without_alert_delay(*names):
+    """Return code for `prelude` that lets these alerts fire as soon as their conditions hold."""
     return (
         "from rrdns.features.alerts.messages import Conditions\n"
         "real = Conditions.after_seconds\n"
-        f"Conditions.after_seconds = lambda self, rule: 0 if rule == {name!r} else real(self, rule)"
+        f"Conditions.after_seconds = lambda self, rule: 0 if rule in {names} else real(self, rule)"
     )
 
 

@@ -20,7 +20,7 @@ Series = tuple[str, dict[str, str], list[float | None]]
 def series(entry: Mapping[str, str]) -> Series:
     metric, _, labels = entry["series"].partition("{")
     values: list[float | None] = []
-    for word in entry["values"].split():
+    for word in entry["values"].replace("stale", "_").split():
         found = re.fullmatch(r"(_|-?[\d.e]+)(?:([+-][\d.e]+)?x(\d+))?", word)
         assert found is not None
         start, step, count = found.groups()
