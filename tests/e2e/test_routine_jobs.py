@@ -1,6 +1,6 @@
 """No routine job of docs/operations.md sends a page, or makes the status critical.
 
-A name server's reboot sends no page either. `/healthz` never fails.
+Nor does adding, removing or rebooting a name server. `/healthz` never fails.
 """
 
 import asyncio
@@ -14,13 +14,22 @@ import time
 from asyncio.subprocess import PIPE, STDOUT
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
+from copy import deepcopy
 from pathlib import Path
 
 import pytest
 import yaml
 from support.machines.programs import require_program
 from support.servers.forking import RRDNS
-from support.servers.go_live import DOCS, SERVERS, Installation, block, installation
+from support.servers.go_live import (
+    DOCS,
+    SERVERS,
+    SPARE,
+    Installation,
+    NameServer,
+    block,
+    installation,
+)
 from support.waiting import until
 
 _, *_SECTIONS = re.split(r"^## ", (DOCS / "operations.md").read_text(), flags=re.MULTILINE)
@@ -112,13 +121,21 @@ async def add_and_remove(site: Installation, _text: str) -> None:
     await _set_node(site, "filter3", "192.0.2.32")
 
 
+def _parent_zone(site: Installation) -> Path:
+    return site.servers[0].root.with_name("parent") / "zone0"
+
+
+def _publish(site: Installation, text: str) -> None:
+    zone = _parent_zone(site)
+    zone.write_text(text)
+    os.kill(int(zone.with_name("nsd.pid").read_text()), signal.SIGHUP)
+
+
 async def add_mx_name(site: Installation, _text: str) -> None:
-    parent = site.servers[0].root.with_name("parent")
-    before = (parent / "zone0").read_text()
+    before = _parent_zone(site).read_text()
 
     async def publish(*records: str) -> None:
-        (parent / "zone0").write_text(before + "".join(f"mx5 1 {each}\n" for each in records))
-        os.kill(int((parent / "nsd.pid").read_text()), signal.SIGHUP)
+        _publish(site, before + "".join(f"mx5 1 {each}\n" for each in records))
         await until(lambda: site.resolver.ask("mx5.example.com", "A").values, "mx5 to resolve")
 
     addresses = (address for node in ALL for address in site.addresses(node))
@@ -193,6 +210,77 @@ async def upgrade(site: Installation, _text: str) -> None:
     await site.servers[1].run("node", "undrain", "filter2", "--wait")
 
 
+async def _until_findings(site: Installation, codes: set[str], *servers: NameServer) -> None:
+    await site.until(
+        lambda status: {each["code"] for each in status["delegation"]["findings"]} == codes,
+        f"the findings {codes}",
+        *servers,
+    )
+    await site.settle()
+
+
+async def add_and_remove_third_server(site: Installation) -> None:
+    """Follow both lists of steps in docs/other-servers.md; the comments give their numbers."""
+    steps = re.findall(r"^(\d)\. ", (DOCS / "other-servers.md").read_text(), flags=re.MULTILINE)
+    assert "".join(steps) == "123451234"
+    others, third = site.servers.copy(), site.spare
+    ((name, address),) = SPARE.items()
+    before = _parent_zone(site).read_text()
+    with_address = f"{before}{name} A {address}\n"
+    hosts = others[0].config["delegated"]["hosts"]
+
+    def list_third(server: NameServer) -> None:
+        server.config["delegated"]["nameservers"].append(f"{name}.example.com")
+        server.config["peers"]["servers"].append(address)
+
+    # 1
+    _publish(site, with_address)
+    await until(lambda: site.resolver.ask(f"{name}.example.com", "A").values, "its address")
+    # 2
+    alerts = third.config.pop("alerts")
+    third.config |= {key: deepcopy(others[0].config[key]) for key in ("nodes", "delegated")}
+    third.write_secret("peers.key", others[0].path.with_name("peers.key").read_text().strip())
+    list_third(third)
+    third.path.write_text(json.dumps(third.config))
+    await third.start()
+    site.servers.append(third)
+    await _until_findings(site, {"ns-missing"}, third)
+    # 3
+    for server in others:
+        list_third(server)
+        await server.reload()
+        await _until_findings(site, {"ns-missing"}, server)
+    # 4
+    _publish(site, with_address + "".join(f"{host}. NS {name}\n" for host in hosts))
+    await _until_findings(site, set())
+    # 5
+    third.config["alerts"] = alerts
+    await third.reload()
+    await site.until_returned(*ALL)
+
+    # 1
+    del third.config["alerts"]
+    await third.reload()
+    # 2
+    _publish(site, with_address)
+    await _until_findings(site, {"ns-missing"})
+    # 3
+    for server in others:
+        server.config["delegated"]["nameservers"].pop()
+        server.config["peers"]["servers"].pop()
+        await server.reload()
+        await _until_findings(site, set(), server)
+    await third.run("node", "drain", "filter1")
+    await site.until_returned("filter2", "filter3")
+    await third.run("node", "undrain", "filter1", "--wait")
+    # 4; an empty cache stands for the end of the TTL.
+    await asyncio.to_thread(site.resolver.flush)
+    site.servers.remove(third)
+    await third.power_off()
+    _publish(site, before)
+    await site.until_returned(*ALL)
+
+
 async def reboot_name_server(site: Installation) -> None:
     """Keep the second server off until its peer and the delegation monitor have both missed it."""
     first, second = site.servers
@@ -246,6 +334,8 @@ async def test_no_routine_job_pages(tmp_path: Path) -> None:
             await site.until_returned(*ALL)
             assert (site.pages, site.critical, site.unhealthy) == ([], set(), set()), title
         await site.until(lambda status: status["delegation"]["state"] == "ok", "the delegation")
+        await add_and_remove_third_server(site)
+        assert (site.pages, site.critical, site.unhealthy) == ([], set(), set())
         await reboot_name_server(site)
         silent = f"the name server {SERVERS['ns2']} does not answer"
         assert (site.pages, site.critical, site.unhealthy) == ([], {silent}, set())

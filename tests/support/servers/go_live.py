@@ -37,6 +37,8 @@ from support.waiting import DEADLINE_SECONDS
 DOCS = Path(__file__).parents[3] / "docs"
 GO_LIVE = (DOCS / "go-live.md").read_text()
 SERVERS = {"ns1": "198.51.100.53", "ns2": "203.0.113.53"}
+# A machine for a third name server, which is not running.
+SPARE = {"ns3": "203.0.113.153"}
 NODE_ADDRESSES = [*(f"192.0.2.{last}" for last in (11, 21, 31, 32, 41)), "2001:db8::21"]
 RESOLVER = RESOLVERS["unbound"][0]
 TTL_SECONDS = 4
@@ -102,7 +104,6 @@ class NameServer:
         self._sockets = stack.enter_context(ExitStack())
         self._descriptors: list[int] = []
         self.real_delays = root / "real-delays"
-        self.open_sockets()
         stack.callback(lambda: self._process and self._process.kill())
         self.path.parent.mkdir(parents=True)
         (root / "var/lib/private/rrdns").mkdir(0o700, parents=True)
@@ -175,12 +176,14 @@ class NameServer:
 class Installation:
     """The machines, and what went wrong on them.
 
+    - `spare`: the last of the servers, which is not among `servers` and does not run.
     - `critical`: each critical line that a server's status has shown.
     - `unhealthy`: the servers whose `/healthz` has failed.
     """
 
     def __init__(self, servers: Sequence[NameServer], world: Namespace, cache: Resolver) -> None:
-        self.servers, self.resolver = servers, cache
+        *self.servers, self.spare = servers
+        self.resolver = cache
         self.nodes = {address: FilterNode() for address in NODE_ADDRESSES}
         self.critical: set[str] = set()
         self.unhealthy: set[str] = set()
@@ -191,7 +194,7 @@ class Installation:
     @property
     def pages(self) -> list[str]:
         """The summaries of the alerts that any server has sent."""
-        return [page for server in self.servers for page in server.pages]
+        return [page for server in {*self.servers, self.spare} for page in server.pages]
 
     def addresses(self, node: str) -> list[str]:
         """Return the addresses that the first server's configuration has for a node."""
@@ -288,7 +291,8 @@ async def installation(directory: Path) -> AsyncIterator[Installation]:
     glue = "".join(f"{name} A {address}\n" for name, address in SERVERS.items())
     parent = f"{_SOA}@ NS ns.hoster.\n{glue}{block(GO_LIVE, 'zone example.com')}"
     own = {"world": [ROOT[0], HOSTER[0], RESOLVER, *NODE_ADDRESSES]}
-    own |= {name: [address, f"2001:db8::53:{name[-1]}"] for name, address in SERVERS.items()}
+    hosts = SERVERS | SPARE
+    own |= {name: [address, f"2001:db8::53:{name[-1]}"] for name, address in hosts.items()}
     on_link = {
         name: [f"{each}/{64 if ':' in each else 32}" for each in addresses]
         for name, addresses in own.items()
@@ -302,11 +306,13 @@ async def installation(directory: Path) -> AsyncIterator[Installation]:
         stack.enter_context(nsd(world, directory / "parent", HOSTER[:1], {"example.com.": parent}))
         (directory / "root.hints").write_text(HINTS)
         cache = stack.enter_context(resolver(UNBOUND, SmallInternet(directory, world, world)))
-        servers = [NameServer(machines[name], directory / name, stack) for name in SERVERS]
+        servers = [NameServer(machines[name], directory / name, stack) for name in hosts]
         site = Installation(servers, world, cache)
         stack.push_async_callback(site.switch_off)
         site.switch_on(*NODE_ADDRESSES)
-        for server in servers:
+        for server in site.servers:
+            server.open_sockets()
+        for server in site.servers:
             await server.start()
         stack.callback(asyncio.create_task(site.watch()).cancel)
         yield site
