@@ -10,7 +10,7 @@ from support.stages.clocks import fast_forward, in_idle_time
 
 from rrdns.health import spellings
 from rrdns.health.fleet import Fleet
-from rrdns.health.state import configured, new_state, step
+from rrdns.health.state import configured, new_state, overridden, reset, step
 from rrdns.model.targets import Check, CheckKind, Reason, Sample, TransactionSettings, Verdict
 from rrdns.prober.probe import probe
 from rrdns.prober.spelling_check import check_recipient, has_turn
@@ -107,6 +107,15 @@ class Checker:
             now = asyncio.get_running_loop().time()
             self.state = step(self.state, self.kind, self.result, now, self.target.settings)
         return self.state.checks[self.kind].verdict
+
+    def drain_and_undrain(self):
+        now = asyncio.get_running_loop().time()
+        for override in (Verdict.DOWN, None):
+            self.state = overridden(self.state, override, now, self.target.settings)
+
+    @property
+    def is_paused(self):
+        return self.state.checks[self.kind].spellings.pauses > 0
 
 
 @asynccontextmanager
@@ -287,6 +296,56 @@ async def test_a_lost_table_is_found_after_a_slow_database(name):
         assert await checker.run(3) is Verdict.UP
         node.verification_seconds, node.table = 0.0, LOST
         assert await checker.run(2) is Verdict.DOWN
+
+
+@each_check_that_varies_the_sender
+@pytest.mark.parametrize("drains", [1, 2])
+async def test_a_lost_table_is_found_after_an_undrain_during_a_slow_database(name, drains):
+    node = Node()
+    async with checked(node, name) as checker:
+        await checker.run()
+        node.verification_seconds = 0.02
+        for _ in range(drains):
+            checker.drain_and_undrain()
+        assert await checker.run(3) is Verdict.UP
+        node.verification_seconds, node.table = 0.0, LOST
+        assert await checker.run(2) is Verdict.DOWN
+
+
+@each_check
+async def test_a_node_that_minds_letter_case_since_its_drain_returns(name):
+    node = Node()
+    async with checked(node, name) as checker:
+        await checker.run()
+        node.strict = DENIED
+        checker.drain_and_undrain()
+        assert await checker.run(3) is Verdict.UP
+    assert node.refusals == 1
+
+
+@pytest.mark.parametrize("name", ["null sender", "rcpt"])
+async def test_a_verification_of_recipients_since_a_drain_is_not_repeated(name):
+    node = Node()
+    async with checked(node, name) as checker:
+        await checker.run()
+        node.verification_seconds = 0.02
+        checker.drain_and_undrain()
+        assert await checker.run(5) is Verdict.UP
+    assert len(set(node.envelopes)) == 3
+
+
+@each_check_that_varies_the_sender
+async def test_a_reset_ends_the_callouts_of_a_node_that_verifies_since_its_drain(name):
+    node = Node()
+    async with checked(node, name) as checker:
+        await checker.run()
+        node.verification_seconds = 0.02
+        checker.drain_and_undrain()
+        await checker.run(2)
+        assert not checker.is_paused
+        checker.state = reset(checker.state, 0.0, checker.target.settings)
+        await checker.run(2)
+        assert checker.is_paused
 
 
 @each_check_that_varies_the_sender
