@@ -21,6 +21,7 @@ from rrdns.web.node_labels import (
     finding,
     is_well,
     passed_text,
+    pause_text,
     state_text,
     state_tone,
     warning_texts,
@@ -240,8 +241,8 @@ def _last(node: NodeEntry, now: float) -> str:
         why = why.followed_by(f" ({milliseconds:.0f} ms, {_age(last['at'], now)} ago)")
     text = why.with_advice(node["node"])
     # Put the problem first, because a narrow terminal cuts off the end.
-    warnings = warning_texts(node)
-    parts = [text, *warnings] if cause(node).text else [*warnings, text]
+    remarks = [*warning_texts(node), pause_text(node, now)]
+    parts = [text, *remarks] if cause(node).text else [*remarks, text]
     return "; ".join(filter(None, (*parts, passed_text(node))))
 
 

@@ -51,8 +51,17 @@ def check_entries(view: View, target: Target) -> CheckEntries:
         "filtering": _filtering(state, target.settings),
         "refused_samples": sorted(map(str, state.memory.refused)),
         "accepted_before": state.memory.accepted_before,
+        "spellings_paused_until": _spellings_paused_until(view, state),
         "warnings": [_warning(kind, warning) for kind, warning in state.warnings],
     }
+
+
+def _spellings_paused_until(view: View, state: TargetState) -> float | None:
+    """Return when the last pause of fresh spellings ends, in unix seconds; None without a pause."""
+    known = (check.spellings for check in state.checks.values())
+    ends = [each.paused_until for each in known if each and not each.is_accepted]
+    until = max(ends, default=view.monotonic_now)
+    return view.unix(until) if until > view.monotonic_now else None
 
 
 def _has_recipient(settings: ProbeSettings) -> bool:

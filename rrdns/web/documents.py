@@ -90,6 +90,7 @@ class CheckEntries(TypedDict):
     filtering: Filtering
     refused_samples: list[str]
     accepted_before: list[str]
+    spellings_paused_until: float | None
     warnings: list[WarningEntry]
 
 

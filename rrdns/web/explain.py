@@ -11,7 +11,7 @@ from rrdns.model.rrtypes import type_number
 from rrdns.model.targets import Check, CheckKind
 from rrdns.web.causes import Cause, Past, agent_drain, cause, deciding_result
 from rrdns.web.documents import NodeEntry
-from rrdns.web.node_labels import finding, warning_texts
+from rrdns.web.node_labels import finding, pause_text, warning_texts
 from rrdns.web.status import node_entry
 from rrdns.web.view import TargetUse, View, conditions
 from rrdns.web.words import age_text, hold_end_text, left_text, result_text, tested_text, votes_text
@@ -25,6 +25,7 @@ _NODE_KEYS: Final = (
     "checks",
     "failed",
     "tested",
+    "spellings_paused_until",
     "warnings",
     "held_out",
 )
@@ -90,6 +91,8 @@ def _why(use: TargetUse, node: NodeEntry, reason: AddressReason, now: float) -> 
         yield text
     if node["tested"]:
         yield tested_text(node["tested"])
+    if pause := pause_text(node, now):
+        yield pause
     yield from warning_texts(node)
     if hold := node["held_out"]:
         yield Cause(f"held out {hold_end_text(hold, now)}", Past.DOUBT).with_advice(node["node"])

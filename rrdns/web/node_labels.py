@@ -7,7 +7,7 @@ from rrdns.model.conditions import Condition, Filtering
 from rrdns.model.targets import CheckKind
 from rrdns.web.causes import Cause, cause, warnings_of
 from rrdns.web.documents import NodeEntry
-from rrdns.web.words import result_text, tested_text
+from rrdns.web.words import result_text, tested_text, until_text
 
 
 class Tone(StrEnum):
@@ -74,6 +74,13 @@ def finding(entry: NodeEntry) -> Cause:
 def warning_texts(entry: NodeEntry) -> list[str]:
     """Return the warnings of an address."""
     return [f"warning: {each.with_advice(entry['node'])}" for each in warnings_of(entry).values()]
+
+
+def pause_text(entry: NodeEntry, now: float) -> str:
+    """Return a remark for an address whose check sends no fresh spellings; "" for any other."""
+    if (until := entry["spellings_paused_until"]) is None:
+        return ""
+    return f"new spellings paused {until_text(until, now)}: Postfix's cache may answer the check"
 
 
 def passed_text(entry: NodeEntry) -> str:

@@ -52,6 +52,7 @@ def read_node(sent: Json) -> NodeEntry:
         "flapping": False,
         "new": False,
         "held_out": None,
+        "spellings_paused_until": None,
         "probed": probed,
         "failed": [kind for kind, each in checks.items() if each.get("state") == Verdict.DOWN],
         "has_recipient": "postmaster" not in sent.get("accepted_before", ()),

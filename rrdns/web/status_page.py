@@ -28,6 +28,7 @@ from rrdns.web.node_labels import (
     finding,
     is_well,
     passed_text,
+    pause_text,
     state_tone,
     warning_texts,
 )
@@ -247,6 +248,8 @@ def _checks(entry: NodeEntry, now: float) -> Iterator[str]:
     yield from [*warnings, text] if entry["condition"] is Condition.UP else [text, *warnings]
     if passed := passed_text(entry):
         yield f'<span class="phases">{escape(passed)}</span>'
+    if pause := pause_text(entry, now):
+        yield f'<span class="soft">{escape(pause)}</span>'
 
 
 def _finding(entry: NodeEntry, now: float) -> str:

@@ -72,12 +72,16 @@ def left_text(seconds: float) -> str:
     return "".join(words[:2]) or "0s"
 
 
+def until_text(until: float, now: float) -> str:
+    """Format an end time with the time left: ``until 03:12:40 UTC (10m5s)``."""
+    return f"until {time.strftime('%H:%M:%S UTC', time.gmtime(until))} ({left_text(until - now)})"
+
+
 def hold_end_text(held_out: HoldEntry, now: float) -> str:
     """Describe when flap damping ends for an address; `held_out` is from its status entry."""
     if (until := held_out["until"]) is None:
         return "until the other name servers consider it stable"
-    clock = time.strftime("%H:%M:%S UTC", time.gmtime(until))
-    return f"until {clock} ({left_text(until - now)}) if no check fails"
+    return f"{until_text(until, now)} if no check fails"
 
 
 def result_text(last: ResultEntry) -> str:
