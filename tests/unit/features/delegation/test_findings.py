@@ -67,6 +67,21 @@ def test_a_silent_server_counts_only_if_this_machine_can_query(servers, is_direc
 
 
 @pytest.mark.parametrize(
+    ("change", "command"),
+    [
+        ({}, "`ip address add 192.0.2.1/32 dev lo`"),
+        ({"address": "2001:db8::1"}, "`ip address add 2001:db8::1/128 dev lo`"),
+        ({"is_local": True}, None),
+    ],
+)
+def test_a_silent_server_may_be_this_machine_behind_nat(change, command):
+    results = judge_zone(ZONE, ObservedZone(PARENT, (SILENT._replace(**change), SECOND)))
+    (remedy,) = (each.remedy for each in report_of(results).findings)
+    assert ("NAT" in remedy) is (command is not None)
+    assert remedy.endswith(f"{command or 'correct the address'}.")
+
+
+@pytest.mark.parametrize(
     ("is_certain", "result"), [(True, "error ns-no-address"), (False, "unchecked")]
 )
 def test_a_name_server_needs_an_address(is_certain, result):
