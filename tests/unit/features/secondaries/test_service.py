@@ -4,6 +4,7 @@ import asyncio
 import time
 from contextlib import AsyncExitStack
 from dataclasses import replace
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
@@ -120,6 +121,30 @@ async def test_a_postponed_serial_step_does_not_wait_for_a_slow_sample() -> None
         for lead_seconds in (86400, 2 * 86400):
             secondaries._on_other(place, OURS, int(time.time()) + lead_seconds, True)
         assert tracked.evidence.pace.take_turn(0)
+
+
+@pytest.mark.parametrize("change", ["failover", "new domain"])
+async def test_a_change_starts_the_quick_samples_without_a_reply_to_its_notify(change: str) -> None:
+    secondaries = secondaries_of("transfers: {secondaries: [{address: 127.0.0.1, port: 1}]}\n")
+    old = secondaries._publisher.table
+    if change == "failover":
+        zone = old.snapshot.zones[OURS]
+        soa = replace(zone.contents.soa, serial=zone.contents.soa.serial + 1)
+        newer = replace(zone, contents=replace(zone.contents, soa=soa))
+        new = replace(old.snapshot, zones={**old.snapshot.zones, OURS: newer})
+    else:
+        added = {from_text("new.test."): old.snapshot.profiles["default"]}
+        new = replace(old.snapshot, domains=DomainMap.of(old.snapshot.domains).changed(added, ()))
+    async with AsyncExitStack() as stack:
+        await secondaries.start(stack)
+        # Stop the watch, so that it takes no turns itself.
+        secondaries._tasks.cancel()
+        (pace,) = (each.evidence.pace for each in secondaries._tracked.values())
+        assert pace.take_turn(0)
+        secondaries._on_publish(old, old)
+        assert not pace.take_turn(0)
+        secondaries._on_publish(old, SimpleNamespace(snapshot=new))
+        await until(lambda: pace.take_turn(0) and pace.take_turn(0), "two samples without a pause")
 
 
 async def test_hosts_are_fetched_from_here_once_another_server_is_dead() -> None:
