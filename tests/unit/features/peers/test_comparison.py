@@ -171,3 +171,10 @@ async def test_a_host_that_is_gone_on_both_servers_is_no_difference(tmp_path: Pa
     async with answering(now) as other:
         there = await peer_answers(other.endpoint, [gone], now)
     assert there[gone] == local_answer(now, gone) == {"NXDOMAIN"}
+
+
+def test_the_mx_records_of_a_profiles_subdomain_are_compared(tmp_path: Path) -> None:
+    records = "records: {lists: {type: MX, value: 10 mx1.example.com.}}, "
+    ours = snapshot(tmp_path, TEXT.replace("mx: 10", f"{records}mx: 10"))
+    asked = [to_text(each.name) for each in questions(ours, [0.5]) if each.rrtype == MX]
+    assert asked == ["a.test.", "lists.a.test."]

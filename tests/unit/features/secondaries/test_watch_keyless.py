@@ -21,8 +21,9 @@ TEXT = CONFIGURATION.replace("\ndomains:\n", "\ndomains:\n  - {zone_files: '*.zo
 TEXT += "peers: {servers: [192.0.2.1]}\ntransfers: {secondaries: [{address: 192.0.2.2}]}\n"
 
 
-def config_with(serial: int, address: str):
+def config_with(serial: int, address: str, exchange: str = "mx1"):
     zone = f"@ 60 SOA ns.panel.test. root {serial} 7200 900 1209600 300\nwww 60 A {address}\n"
+    zone += f"lists 60 MX 10 {exchange}.example.com.\n"
     return configure(TEXT, {"shop.test.zone": zone + "@ 60 NS ns.panel.test.\n"})
 
 
@@ -32,13 +33,14 @@ def config_with(serial: int, address: str):
         ((9, "192.0.2.80"), False),
         ((10, "192.0.2.80"), False),
         ((9, "192.0.2.81"), True),
+        ((9, "192.0.2.80", "mx2"), True),
         # The secondary's version is not from this peer.
         ((8, "192.0.2.80"), True),
         (None, True),
     ],
 )
 async def test_a_higher_serial_is_no_warning_if_the_peer_has_it_with_our_records(
-    monkeypatch: pytest.MonkeyPatch, peer: tuple[int, str] | None, is_warning: bool
+    monkeypatch: pytest.MonkeyPatch, peer: tuple | None, is_warning: bool
 ) -> None:
     theirs = None if peer is None else make_snapshot(config_with(*peer), {})
 
