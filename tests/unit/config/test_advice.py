@@ -107,6 +107,23 @@ def test_milliseconds_without_a_unit_are_reported(
     assert messages == ([] if said is None else [f"health.interval: {said}"])
 
 
+@pytest.mark.parametrize(
+    ("rest", "is_reported"),
+    [
+        ("health: {transaction: {recipient: null, timeout: 15000}}", True),
+        ("health: {agent: {timeout: 15000}}", True),
+        ("health: {command: {run: [/bin/true], timeout: 15000}}", True),
+        ("health: {transaction: {recipient: null, timeout: 300}}", False),
+        ("transfers: {timeout: 3600}", False),
+    ],
+)
+def test_the_timeout_of_a_check_in_milliseconds_is_reported(
+    tmp_path: Path, rest: str, is_reported: bool
+) -> None:
+    messages = _advice(tmp_path, f"{{{BOTH}}}", rest=f"{rest}\n")
+    assert any("has no unit" in each for each in messages) is is_reported
+
+
 def test_addresses_left_from_an_example_are_reported_among_real_ones(tmp_path: Path) -> None:
     nodes = "{a: {primary: 11.0.0.1, secondary: 11.0.0.2}}"
     words = "(reserved for documentation by RFC 5737 and RFC 3849)"
