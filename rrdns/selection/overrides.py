@@ -284,6 +284,27 @@ def released(overrides: Overrides, old: Config, new: Config) -> Iterator[str]:
                 )
 
 
+def still_listed(overrides: Overrides, config: Config, changed: Iterable[Change]) -> Iterator[str]:
+    """Yield a warning for each other node with an address that the changes take out.
+
+    A machine that serves two pools is listed under two names, and an override covers only one.
+    """
+    places = {each.place for each in changed if each.now and each.now.state is Verdict.DOWN}
+    if not places:
+        return
+    members = [member for host in config.hosts() for member in host.members]
+    owners = {each.target.address: each.node for each in members if covers(places, each)}
+    others: dict[str, dict[str, None]] = {}
+    for member in members:
+        address, held = member.target.address, override_of(overrides, member.node, member.role)
+        is_out = held is not None and held[1].state is Verdict.DOWN
+        if address in owners and owners[address] != member.node and not is_out:
+            others.setdefault(member.node, {})[address] = None
+    for node, addresses in others.items():
+        listed = abridged(list(addresses), _LISTED)
+        yield f"DNS can still return {listed}, which {node} also has: take {node} out too"
+
+
 def troubles(before: Snapshot, after: Snapshot, nodes: Iterable[str]) -> Iterator[str]:
     """Yield a line for each host with a member of `nodes` that became degraded or fail-open."""
     touched = set(nodes)

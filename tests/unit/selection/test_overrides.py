@@ -28,6 +28,7 @@ from rrdns.selection.overrides import (
     released,
     remaining_seconds,
     still_held,
+    still_listed,
     troubles,
     unexpired,
 )
@@ -296,6 +297,32 @@ def test_a_host_that_an_override_leaves_without_addresses_is_reported_once() -> 
     # The warning is also given for a host that a concurrent reload has just added.
     without = replace(fine, answers={(from_text("other."), 1): next(iter(fine.answers.values()))})
     assert list(troubles(without, broken, ["server1"])) == [line]
+
+
+@pytest.mark.parametrize(
+    ("changed", "others", "is_warning"),
+    [
+        ({("server1", None): Verdict.DOWN}, {}, True),
+        ({("server1", "primary"): Verdict.DOWN}, {("bulk1", None): Verdict.UP}, True),
+        ({("server1", None): Verdict.DOWN}, {("bulk1", None): Verdict.DOWN}, False),
+        ({("server1", None): Verdict.DOWN, ("bulk1", None): Verdict.DOWN}, {}, False),
+        ({("server1", None): Verdict.UP}, {}, False),
+        ({("server2", None): Verdict.DOWN}, {("server1", None): Verdict.DOWN}, False),
+    ],
+)
+def test_an_address_that_another_node_still_has_is_reported(changed, others, is_warning) -> None:
+    bulk = host(
+        "bulk.example.com.",
+        member("bulk1", "primary", "192.0.2.11", port=2525),
+        member("server1", "secondary", "192.0.2.11"),
+    )
+    before, after = (
+        {place: Override(state, NOW) for place, state in each.items()}
+        for each in (others, others | changed)
+    )
+    lines = list(still_listed(after, make_view(MX1, bulk).config, changes(before, after)))
+    line = "DNS can still return 192.0.2.11, which bulk1 also has: take bulk1 out too"
+    assert lines == ([line] if is_warning else [])
 
 
 def test_a_place_covers_a_whole_node_or_one_role() -> None:
