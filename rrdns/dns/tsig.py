@@ -179,10 +179,13 @@ class Chain:
 
 
 def fault(answer: bytes) -> str:
-    """Return the TSIG error of a response that failed verification; empty if there is none."""
+    """Return the TSIG error of a response that failed verification; empty if there is none.
+
+    A server without TSIG, such as a resolver, may echo the request's record, which has no error.
+    """
     at = find_tsig(answer)
     found = _detach(answer, at) if at else None
-    return "" if found is None else ERROR_MNEMONICS.get(found[1].error, "BADSIG").lower()
+    return "" if found is None else ERROR_MNEMONICS.get(found[1].error, "").lower()
 
 
 @dataclass(frozen=True, slots=True)

@@ -130,7 +130,8 @@ def test_a_client_trusts_nothing_else() -> None:
     assert client.verify(altered, NOW) is None, "altered"
     other = Chain(TsigKey(from_text("other"), KEY.algorithm, SECRET), client._mac)
     assert client.verify(other.sign(plain, NOW), NOW) is None, "another key"
-    assert (fault(plain), fault(signed[:-1] + b"\1"), fault(signed)) == ("", "", "badsig")
+    assert (fault(plain), fault(signed[:-1] + b"\1"), fault(signed)) == ("", "", "")
+    assert fault(server.sign(plain, NOW, error=BADSIG)) == "badsig"
     client, server, plain = conversation()
     late = server.sign(plain, NOW, error=BADTIME)
     assert (client.verify(late, NOW), fault(late)) == (None, "badtime")
