@@ -7,7 +7,7 @@ from collections.abc import Iterable
 from typing import Final
 
 from rrdns.model.conditions import Condition
-from rrdns.web.causes import cause
+from rrdns.web.causes import cause, deciding_result
 from rrdns.web.documents import NodeEntry
 
 # The names of the alerts that a notification about a total outage replaces with one summary.
@@ -16,9 +16,10 @@ OUTAGE_RULES: Final = frozenset({
     "RrdnsNodeDown", "RrdnsNodeNotFiltering", "RrdnsNodeRefusesMail", "RrdnsNodeStalls",
     "RrdnsUnfilteredMail",
 })  # fmt: skip
+UNREACHABLE: Final = "Either the nodes are down or this server cannot reach them."
 ADVICE: Final = (
-    "Either the nodes are down or this server cannot reach them. `rrdns probe NODE` shows the SMTP"
-    " dialogue, and `rrdns status` the addresses that DNS still returns."
+    "`rrdns probe NODE` shows the SMTP dialogue, and `rrdns status` the addresses that DNS still"
+    " returns."
 )
 RUNBOOK: Final = "docs/troubleshooting.md#most-or-all-nodes-are-down"
 
@@ -39,3 +40,9 @@ def down_nodes(entries: Iterable[NodeEntry]) -> list[str]:
         + "; ".join(f"({', '.join(addresses)}): {why}" for why, addresses in reasons.items())
         for node, reasons in nodes.items()
     ]
+
+
+def are_unreachable(entries: Iterable[NodeEntry]) -> bool:
+    """Return whether no address that is down accepts connections from this server."""
+    results = (deciding_result(entry) for entry in entries if not entry["condition"].is_drained)
+    return all(result is None or result["phase"] == "connect" for result in results)
