@@ -103,9 +103,10 @@ def test_a_server_that_is_silent_holds_up_nothing_for_long(
 
 @pytest.mark.parametrize("is_first", [True, False])
 def test_only_the_first_peer_generates_a_key_while_the_other_is_silent(
-    tmp_path: Path, other: FakeResolver, is_first: bool
+    tmp_path: Path, other: FakeResolver, monkeypatch: pytest.MonkeyPatch, is_first: bool
 ) -> None:
-    other.failing.add("example.com.")
+    other.silent.add("example.com.")
+    monkeypatch.setattr(firstkeys, "_SECONDS", 0.2)
     configured(tmp_path, "ns1.example.net.: []")
     servers = ["127.0.0.9:5399", str(other.endpoint)][:: 1 if is_first else -1]
     with config_path(tmp_path).open("a") as file:
@@ -228,6 +229,8 @@ def test_a_later_peer_leaves_the_key_to_the_first_once_the_old_ds_is_gone(tmp_pa
             config, directory, [ZONE], 5, is_start=False, signed_elsewhere={ZONE}
         )
     assert (keys, type(refusals[ZONE])) == ({}, SilentPeerError)
+    assert f"because {other.endpoint.address} answers SERVFAIL" in str(refusals[ZONE])
+    assert "generate" not in str(refusals[ZONE])
 
 
 @pytest.mark.parametrize(
