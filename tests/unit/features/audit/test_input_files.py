@@ -58,6 +58,8 @@ def test_a_list_may_have_domains_alone():
         '"customer.test","","Example, Inc."\n"bücher.test","parked"\n',
         "customer.test\t\nbücher.test\tparked",
         "customer.test\t\\N\nbücher.test\tparked",
+        "customer.test\tNULL\nbücher.test\tparked",
+        "customer.test|(null)\nbücher.test|parked",
         "customer.test,n/a\nbücher.test,parked",
         f"customer.test;;{2000 * 'x'}\r\r\nbücher.test;parked\r\r\n",
         "'customer.test'\n'bücher.test' parked\n",
