@@ -27,6 +27,7 @@ STATS = {
     "Unchecked nodes": 0.0,
     "MX hosts failing open": 0.0,
     "Last reload": 1.0,
+    "Server problems": 0.0,
 }
 EXAMPLE = Path(__file__).parents[2] / "config" / "delegated-names.yaml"
 

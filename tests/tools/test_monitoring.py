@@ -115,7 +115,8 @@ def test_every_metric_and_label_exists(title: str, expression: str) -> None:
 
 
 def test_the_dashboard_shows_every_error_metric() -> None:
-    shown = {metric for _, expression in EXPRESSIONS for metric, _ in SELECTED.findall(expression)}
+    expressions = (target["expr"] for panel in PANELS for target in panel["targets"])
+    shown = {metric for expression in expressions for metric, _ in SELECTED.findall(expression)}
     # Metrics that the dashboard omits, because they are fixed at start-up or duplicate another.
     left_out = {
         "rrdns_probe_success",
@@ -124,8 +125,17 @@ def test_the_dashboard_shows_every_error_metric() -> None:
         "rrdns_node_full",
         "rrdns_table_generation",
         "rrdns_config_last_reload_success_timestamp_seconds",
+        "rrdns_config_stale",
+        "rrdns_other_server_difference",
     }
-    assert {family.name for family in FAMILIES if family.name not in left_out} <= shown
+    # Metrics that only the conditions of alerts need.
+    left_out |= {
+        "rrdns_start_time_seconds",
+        "rrdns_dns_outside_responses_total",
+        "rrdns_host_drained",
+        "rrdns_audit_completed_timestamp_seconds",
+    }
+    assert {family.name for family in FAMILIES} - left_out - shown == set()
 
 
 def test_panels_do_not_overlap_and_have_titles() -> None:
