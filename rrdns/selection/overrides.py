@@ -11,7 +11,7 @@ from fnmatch import fnmatchcase
 
 from rrdns.model.abridged import abridged
 from rrdns.model.errors import RrdnsError
-from rrdns.model.hosts import Member, Selection
+from rrdns.model.hosts import Host, Member, Selection
 from rrdns.model.index import Index
 from rrdns.model.names import to_text
 from rrdns.model.settings import Config
@@ -284,18 +284,18 @@ def released(overrides: Overrides, old: Config, new: Config) -> Iterator[str]:
                 )
 
 
-def still_listed(overrides: Overrides, config: Config, changed: Iterable[Change]) -> Iterator[str]:
+def still_listed(overrides: Overrides, index: Index, changed: Iterable[Change]) -> Iterator[str]:
     """Yield a warning for each other node with an address that the changes take out.
 
     A machine that serves two pools is listed under two names, and an override covers only one.
     """
     places = {each.place for each in changed if each.now and each.now.state is Verdict.DOWN}
-    if not places:
-        return
-    members = [member for host in config.hosts() for member in host.members]
-    owners = {each.target.address: each.node for each in members if covers(places, each)}
+    used = (hosts for node, _ in places for hosts in index.hosts_by_node.get(node, {}).values())
+    owners = {each.target.address: each.node for each in _members(used) if covers(places, each)}
+    # The other node may check the address in another way, and so have another target.
+    targets = (target for target in index.targets if target.address in owners)
     others: dict[str, dict[str, None]] = {}
-    for member in members:
+    for member in _members(index.hosts_by_target[target.key] for target in targets):
         address, held = member.target.address, override_of(overrides, member.node, member.role)
         is_out = held is not None and held[1].state is Verdict.DOWN
         if address in owners and owners[address] != member.node and not is_out:
@@ -303,6 +303,12 @@ def still_listed(overrides: Overrides, config: Config, changed: Iterable[Change]
     for node, addresses in others.items():
         listed = abridged(list(addresses), _LISTED)
         yield f"DNS can still return {listed}, which {node} also has: take {node} out too"
+
+
+def _members(groups: Iterable[Iterable[Host]]) -> Iterator[Member]:
+    """Yield the members of each host in these groups, which may overlap."""
+    for host in {host.name: host for hosts in groups for host in hosts}.values():
+        yield from host.members
 
 
 def troubles(before: Snapshot, after: Snapshot, nodes: Iterable[str]) -> Iterator[str]:

@@ -320,7 +320,8 @@ def test_an_address_that_another_node_still_has_is_reported(changed, others, is_
         {place: Override(state, NOW) for place, state in each.items()}
         for each in (others, others | changed)
     )
-    lines = list(still_listed(after, make_view(MX1, bulk).config, changes(before, after)))
+    index = index_of(make_view(MX1, bulk).config)
+    lines = list(still_listed(after, index, changes(before, after)))
     line = "DNS can still return 192.0.2.11, which bulk1 also has: take bulk1 out too"
     assert lines == ([line] if is_warning else [])
 
