@@ -159,7 +159,7 @@ class Speller:
         that minds letter case accepts only the configured one.
         """
         self._is_fresh_first = self._has_fresh_passed = False
-        self.known = self.known._replace(is_accepted=False)
+        self.known = spellings.needing_trial(self.known)
         reply = self._as_configured(await send(self._usual))
         if self.known.usual_bits and spellings.is_envelope_refused(reply):
             self.known = self.known._replace(usual_bits=0)

@@ -54,6 +54,8 @@ class Node:
     # How long a pair takes that is not cached: a callout, or a slow database.
     verification_seconds: float = 0.0
     delay_seconds: float = 0.0
+    # It hangs up at RCPT TO, as when Postfix is stopped during a lookup.
+    is_stopping: bool = False
     cache: dict = field(default_factory=dict)
     sessions: int = 0
     envelopes: list = field(default_factory=list)
@@ -69,6 +71,8 @@ class Node:
             reply = self.rset if verb == "RSET" else "250 Ok"
             if verb == "MAIL":
                 reply, sender = (sender is not None and self.second) or reply, address
+            elif verb == "RCPT" and self.is_stopping:
+                return
             elif verb == "RCPT":
                 pair = sender, address
                 reply = (await self._resolve(pair)).format(address)
@@ -306,6 +310,22 @@ async def test_a_lost_table_is_found_after_an_undrain_during_a_slow_database(nam
         await checker.run()
         node.verification_seconds = 0.02
         for _ in range(drains):
+            checker.drain_and_undrain()
+        assert await checker.run(3) is Verdict.UP
+        node.verification_seconds, node.table = 0.0, LOST
+        assert await checker.run(2) is Verdict.DOWN
+
+
+@each_check_that_varies_the_sender
+@pytest.mark.parametrize("is_drained", [True, False])
+async def test_a_restart_in_the_middle_of_a_slow_check_causes_no_pause(name, is_drained):
+    node = Node()
+    async with checked(node, name) as checker:
+        await checker.run()
+        node.verification_seconds, node.is_stopping = 0.02, True
+        await checker.run()
+        node.is_stopping = False
+        if is_drained:
             checker.drain_and_undrain()
         assert await checker.run(3) is Verdict.UP
         node.verification_seconds, node.table = 0.0, LOST
