@@ -279,17 +279,19 @@ def _judge(
     for each in change.begun:
         own_group = group if sharing.is_ours(each.key) else ""
         alerts[each.key] = replace(each, group=own_group, sent_as=view.name, sent_at=view.unix_now)
+    clearing = alerts.keys() - results.values.keys() - set(results.unsure)
     for group, ended in groupby(sorted(ours(change.ended), key=_group), key=_group):
         # Receivers close an incident when its group is resolved, so include the group's alerts that
         # are still firing.
         firing = ours(each for each in change.alerts.values() if each.group == group)
-        messages.append(conditions.message(view, firing, group, resolved=list(ended)))
+        messages.append(conditions.message(view, firing, group, list(ended), clearing))
     holding = [alerts[key] for key in results.values]
     for group in sorted(groups_to_repeat(holding, repeat_seconds, view.unix_now)):
         firing = [each for each in alerts.values() if each.group == group]
         alerts |= {each.key: replace(each, sent_at=view.unix_now) for each in firing}
         if repeated := ours(firing):
-            messages.append({**conditions.message(view, repeated, group), "reminder": True})
+            reminder = conditions.message(view, repeated, group, clearing=clearing)
+            messages.append({**reminder, "reminder": True})
     return change._replace(alerts=alerts), messages
 
 

@@ -23,9 +23,10 @@ from rrdns.features.alerts import queue as alert_queue
 from rrdns.features.alerts import service
 from rrdns.features.alerts import sharing as alertsharing
 from rrdns.features.alerts.channels import HookError, PartialDeliveryError
-from rrdns.features.alerts.messages import Conditions
+from rrdns.features.alerts.lifecycle import Alert
+from rrdns.features.alerts.messages import Conditions, RuleResults, mail
 from rrdns.features.alerts.model import ALERTS, AlertSettings
-from rrdns.features.alerts.service import Alerts
+from rrdns.features.alerts.service import Alerts, _judge
 from rrdns.features.alerts.store import AlertFile
 from rrdns.features.cluster.state import Cluster
 from rrdns.model.settings import Config
@@ -418,3 +419,26 @@ async def test_a_server_sends_if_no_other_does(inbox: Inbox, seen: Cluster) -> N
     async with Stage(None) as stage:
         stage.view, stage.cluster = cluster(), seen
         await until(lambda: inbox.said == [("firing", NODE)])
+
+
+def test_only_an_alert_whose_cause_has_gone_is_about_to_resolve(monkeypatch) -> None:
+    def alert(node: str, away_seconds: float) -> Alert:
+        key = "RrdnsNodeDown", frozenset({("instance", "ns1"), ("node", node)})
+        return Alert(key, 0.0, 0.0, away_seconds=away_seconds, group="1", sent_as="ns1")
+
+    back, nearly, down = alert("back", 55), alert("nearly", 20), alert("down", 0)
+    # This node came back briefly, and is now down for another reason.
+    unsure = alert("unsure", 20)
+    conditions, view = Conditions(), make_view(name="ns1")
+    results = RuleResults({down.key: 0.0}, {unsure.key})
+    monkeypatch.setattr(conditions, "evaluate", lambda *_: results)
+    before = {each.key: each for each in (back, nearly, down, unsure)}
+    _, (message,) = _judge(conditions, view, None, before, 5.0, None, has_returned=False)
+    lines = mail(message)[1].splitlines()
+    assert [line.partition(" (")[0] for line in lines if "takes no mail" in line] == [
+        "Resolved: back",
+        "Still firing: down",
+        "About to resolve: nearly",
+        "Still firing: unsure",
+    ]
+    assert [each["status"] for each in message["alerts"]] == ["resolved", *["firing"] * 3]
