@@ -67,15 +67,17 @@ def test_a_silent_server_counts_only_if_this_machine_can_query(servers, is_direc
 
 
 @pytest.mark.parametrize(
-    ("change", "command"),
+    ("change", "other", "command"),
     [
-        ({}, "`ip address add 192.0.2.1/32 dev lo`"),
-        ({"address": "2001:db8::1"}, "`ip address add 2001:db8::1/128 dev lo`"),
-        ({"is_local": True}, None),
+        ({}, SECOND, "`ip address add 192.0.2.1/32 dev lo`"),
+        ({"address": "2001:db8::1"}, SECOND, "`ip address add 2001:db8::1/128 dev lo`"),
+        ({}, Server(NS1, "2001:db8::1", is_local=True), "`ip address add 192.0.2.1/32 dev lo`"),
+        ({"is_local": True}, SECOND, None),
+        ({}, SECOND._replace(is_local=True), None),
     ],
 )
-def test_a_silent_server_may_be_this_machine_behind_nat(change, command):
-    results = judge_zone(ZONE, ObservedZone(PARENT, (SILENT._replace(**change), SECOND)))
+def test_a_silent_server_may_be_this_machine_behind_nat(change, other, command):
+    results = judge_zone(ZONE, ObservedZone(PARENT, (SILENT._replace(**change), other)))
     (remedy,) = (each.remedy for each in report_of(results).findings)
     assert ("NAT" in remedy) is (command is not None)
     assert remedy.endswith(f"{command or 'correct the address'}.")
