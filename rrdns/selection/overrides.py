@@ -302,7 +302,7 @@ def still_listed(overrides: Overrides, index: Index, changed: Iterable[Change]) 
             others.setdefault(member.node, {})[address] = None
     for node, addresses in others.items():
         listed = abridged(list(addresses), _LISTED)
-        yield f"DNS can still return {listed}, which {node} also has: take {node} out too"
+        yield f"{node} also has {listed}, which DNS can still return until {node} is out too"
 
 
 def _members(groups: Iterable[Iterable[Host]]) -> Iterator[Member]:

@@ -45,4 +45,4 @@ def down_nodes(entries: Iterable[NodeEntry]) -> list[str]:
 def are_unreachable(entries: Iterable[NodeEntry]) -> bool:
     """Return whether no address that is down accepts connections from this server."""
     results = (deciding_result(entry) for entry in entries if not entry["condition"].is_drained)
-    return all(result is None or result["phase"] == "connect" for result in results)
+    return all(result is not None and result["phase"] == "connect" for result in results)

@@ -322,7 +322,7 @@ def test_an_address_that_another_node_still_has_is_reported(changed, others, is_
     )
     index = index_of(make_view(MX1, bulk).config)
     lines = list(still_listed(after, index, changes(before, after)))
-    line = "DNS can still return 192.0.2.11, which bulk1 also has: take bulk1 out too"
+    line = "bulk1 also has 192.0.2.11, which DNS can still return until bulk1 is out too"
     assert lines == ([line] if is_warning else [])
 
 
