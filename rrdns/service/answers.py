@@ -19,6 +19,7 @@ from rrdns.service.component import Component
 from rrdns.service.publisher import Publisher
 from rrdns.service.sockets import Sockets
 from rrdns.table.table import SLOTS, Table
+from rrdns.web.troubles import Trouble, TroubleKind
 
 if TYPE_CHECKING:
     from rrdns.features.acme.updates import Update
@@ -179,9 +180,10 @@ class Answers(Component):
         """Close the given number of TCP connections, starting with those idle the longest."""
         self._loop_thread.call(self._tcp.shed, count)
 
-    def troubles(self) -> Iterable[str]:
-        """Return an error message if a serving loop is stuck."""
-        return () if self.healthy else ("a DNS server loop makes no progress",)
+    def troubles(self) -> Iterable[Trouble]:
+        """Yield a fault if a serving loop is stuck."""
+        if not self.healthy:
+            yield Trouble(TroubleKind.INTERNAL, "a DNS server loop makes no progress")
 
     def traffic(self) -> TrafficCounts:
         """Return the traffic counters, accumulated since startup."""

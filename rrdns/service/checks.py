@@ -92,13 +92,13 @@ class NodeChecks(Component):
         """Wait until the current states are saved, if they ever are; return the error, or None."""
         return None if self._saver is None else await self._saver.save_within(_DISK_SECONDS)
 
-    def troubles(self) -> Iterable[str]:
+    def troubles(self) -> Iterable[Trouble]:
         """Return the errors that prevent health checks from running; down nodes are not listed."""
         lines = list(self.checks.troubles())
         if blind := self.checks.blind:
             since = time.time() - (time.monotonic() - blind.since)
             lines.append(f"no node can be checked {since_text(since, time.time())}: {blind.why}")
-        return [Trouble.of(TroubleKind.CHECKS, line) for line in lines]
+        return [Trouble(TroubleKind.CHECKS, line) for line in lines]
 
     def _watch(self, *, is_reload: bool) -> None:
         index = self._publisher.index

@@ -11,6 +11,7 @@ from rrdns.model.state_files import StateFileProblem
 from rrdns.model.targets import TargetKey
 from rrdns.selection.overrides import OverrideResult
 from rrdns.web.feature_status import FeatureStatus
+from rrdns.web.troubles import Trouble
 
 
 class Component(Protocol):
@@ -38,11 +39,8 @@ class Component(Protocol):
         """
         return
 
-    def troubles(self) -> Iterable[str]:
-        """Return a line for each fault of this component; any line makes `/healthz` fail.
-
-        A line that lasts sends a page, unless it is a `web.troubles.Trouble` of a milder kind.
-        """
+    def troubles(self) -> Iterable[Trouble]:
+        """Return the faults of this component; each makes `/healthz` fail."""
         return ()
 
     def state_files(self) -> Iterable[StateFileProblem]:

@@ -6,6 +6,7 @@ from contextlib import AsyncExitStack
 from rrdns.process.task_watch import TaskWatch
 from rrdns.process.threads import THREAD_SHORTAGE, is_waiting_for_thread
 from rrdns.service.component import Component
+from rrdns.web.troubles import Trouble, TroubleKind
 
 
 class WatchedTasks(Component):
@@ -18,8 +19,9 @@ class WatchedTasks(Component):
         """Install the hooks, until `stack` is closed."""
         stack.enter_context(self._watch.installed())
 
-    def troubles(self) -> Iterable[str]:
-        """Yield a line for each failed task or thread, and one while work waits for a thread."""
-        yield from self._watch.troubles()
+    def troubles(self) -> Iterable[Trouble]:
+        """Yield a fault for each failed task or thread, and one while work waits for a thread."""
+        for line in self._watch.troubles():
+            yield Trouble(TroubleKind.INTERNAL, line)
         if is_waiting_for_thread():
-            yield THREAD_SHORTAGE
+            yield Trouble(TroubleKind.INTERNAL, THREAD_SHORTAGE)

@@ -8,6 +8,7 @@ from rrdns.features import Components
 from rrdns.model.state_files import StateFileProblem
 from rrdns.web.backend import Backend
 from rrdns.web.domains import DomainBackend
+from rrdns.web.troubles import Trouble, TroubleKind
 from rrdns.web.view import View
 
 T = TypeVar("T")
@@ -42,12 +43,12 @@ class PageBackend(Backend):
         """Return a view of the server's current state."""
         return self._call_on_main_loop(self._backend.view, _SECONDS)
 
-    def troubles(self) -> tuple[str, ...]:
+    def troubles(self) -> tuple[Trouble, ...]:
         """Return the server's own faults, including a hung main event loop."""
         try:
             return self._call_on_main_loop(self._backend.troubles, _HEALTH_SECONDS)
         except TimeoutError:
-            return ("the main event loop hangs",)
+            return (Trouble(TroubleKind.INTERNAL, "the main event loop hangs"),)
 
     @property
     def domains(self) -> DomainBackend:

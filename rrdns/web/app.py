@@ -91,7 +91,7 @@ class _Pages:
         troubles = self._backend.troubles()
         if not troubles:
             return text_reply("ok\n")
-        return text_reply("".join(f"{error_text}\n" for error_text in troubles), status=503)
+        return text_reply("".join(f"{trouble.text}\n" for trouble in troubles), status=503)
 
     async def readyz(self, _: Request) -> Reply:
         # Other problems, such as a lost history, do not affect the answers.

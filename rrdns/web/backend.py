@@ -6,6 +6,7 @@ from rrdns.features import Components
 from rrdns.model.state_files import StateFileProblem
 from rrdns.web.domains import DomainBackend
 from rrdns.web.page_cache import PageCache
+from rrdns.web.troubles import Trouble
 from rrdns.web.view import View
 
 
@@ -25,8 +26,8 @@ class Backend(Protocol):
         """Return the problems with state files."""
         ...
 
-    def troubles(self) -> tuple[str, ...]:
-        """Describe the server's internal faults, such as stalls, without building a full View."""
+    def troubles(self) -> tuple[Trouble, ...]:
+        """Return the server's internal faults, such as stalls, without building a full View."""
         ...
 
     @property

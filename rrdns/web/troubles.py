@@ -1,7 +1,7 @@
 """The kinds of problem that make `/healthz` fail. The alert rules treat each kind differently."""
 
+from dataclasses import dataclass
 from enum import StrEnum
-from typing import Self
 
 
 class TroubleKind(StrEnum):
@@ -14,20 +14,9 @@ class TroubleKind(StrEnum):
     KEY = "key"
 
 
-class Trouble(str):
-    """A line of `/healthz` that also carries its kind."""
+@dataclass(frozen=True, slots=True)
+class Trouble:
+    """A fault of the server itself. `text` is its line in `/healthz`; `kind` decides its alert."""
 
-    __slots__ = ("kind",)
     kind: TroubleKind
-
-    @classmethod
-    def of(cls, kind: TroubleKind, text: str) -> Self:
-        """Return `text` as a problem of this kind."""
-        line = cls(text)
-        line.kind = kind
-        return line
-
-
-def kind_of(line: str) -> TroubleKind:
-    """Return the kind of a line of `/healthz`. A plain line is an internal fault, so it pages."""
-    return line.kind if isinstance(line, Trouble) else TroubleKind.INTERNAL
+    text: str

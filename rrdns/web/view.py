@@ -21,6 +21,7 @@ from rrdns.model.traffic import TrafficCounts
 from rrdns.selection.overrides import Place, override_of
 from rrdns.selection.select import Overrides
 from rrdns.web.feature_status import FeatureStatus
+from rrdns.web.troubles import Trouble
 
 
 @dataclass(frozen=True, slots=True)
@@ -69,7 +70,7 @@ class View:
 
     - `states`: the results of this server's own checks.
     - `assessments`: what counts for the answers, before overrides; in a cluster, by its vote.
-    - `troubles`: descriptions of the server's internal faults.
+    - `troubles`: the server's own faults.
     - `publish_seconds`: how long the last update of the answer table took.
     - `started_at`: the server's start time, in unix seconds.
     - `monotonic_now`, `unix_now`: the same moment on the scheduler's clock and on the wall clock.
@@ -89,7 +90,7 @@ class View:
     assessments: Assessments
     generation: int
     ready: bool
-    troubles: tuple[str, ...]
+    troubles: tuple[Trouble, ...]
     reload: ReloadState
     traffic: TrafficCounts
     probe_failures: Mapping[tuple[TargetKey, Reason], int]

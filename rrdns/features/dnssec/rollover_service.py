@@ -83,7 +83,7 @@ class Rollovers(Component):
             f" it again, run `rrdns dnssec generate {name}`, and reload"
             for name in map(holder_text, self._signing.current.ended)
         ]
-        return [*self._signing.troubles(), *ended]
+        return [*self._signing.current.troubles, *ended]
 
     def describe_one(self, name: str) -> dict[str, Any]:
         """Describe one zone or profile; a filtered domain gets its profile's data and its own DS.

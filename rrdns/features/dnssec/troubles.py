@@ -21,7 +21,7 @@ def key_troubles(signings: Signings, config: Config) -> list[Trouble]:
             return TroubleKind.KEY_FILE
         return TroubleKind.SIGNING if text in urgent else TroubleKind.KEY
 
-    return [Trouble.of(kind(text), text) for text in signings.troubles]
+    return [Trouble(kind(text), text) for text in signings.troubles]
 
 
 def _is_hosted(config: Config, holder: Holder) -> bool:

@@ -27,7 +27,7 @@ def add_routes(routes: Routes, site: Site) -> None:
         answer: dict[str, object] = {"other_servers": [document(each) for each in peers]}
         # Include this server's own faults: they may explain why its answers differ from its peers'.
         if troubles := site.backend.troubles():
-            answer["troubles"] = list(troubles)
+            answer["troubles"] = [trouble.text for trouble in troubles]
         return json_reply(answer)
 
     async def drain(request: Request) -> Reply:

@@ -1,6 +1,6 @@
 """A View made of model values, as a service would build it for a small cluster."""
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import replace
 from typing import Any
 
@@ -23,6 +23,7 @@ from rrdns.model.targets import (
 )
 from rrdns.model.traffic import TrafficCounts
 from rrdns.model.zones import Contents, Profile, Soa, Zone
+from rrdns.web.troubles import Trouble, TroubleKind
 from rrdns.web.view import ReloadState, View
 from support.worlds.assessments import Assessed, fast_state
 
@@ -174,3 +175,12 @@ def cluster() -> View:
         probe_failures={(down_key, Reason.TIMEOUT): 5},
         probes_void=6,
     )
+
+
+def internal(*texts: str) -> tuple[Trouble, ...]:
+    """Return internal faults of the server, for `View.troubles`."""
+    return tuple(Trouble(TroubleKind.INTERNAL, text) for text in texts)
+
+
+def texts_of(troubles: Iterable[Trouble]) -> list[str]:
+    return [trouble.text for trouble in troubles]

@@ -6,6 +6,7 @@ from contextlib import suppress
 
 import pytest
 from support.waiting import join, until
+from support.worlds.views import texts_of
 
 from rrdns.process import task_watch
 from rrdns.process.loop_thread import EventLoopThread
@@ -92,7 +93,7 @@ async def test_failed_task_of_a_running_server_is_in_its_status(stage, monkeypat
     monkeypatch.setattr("rrdns.service.first_address_counts._SECONDS", "no number")
     stage.write("127.0.28.1", check="none")
     async with stage.running() as service:
-        await until(lambda: stopped("sample", "TypeError") in service.view().troubles)
+        await until(lambda: stopped("sample", "TypeError") in texts_of(service.view().troubles))
 
 
 def tick():
@@ -106,7 +107,7 @@ async def test_failed_timer_of_a_running_server_is_in_its_status(stage, caplog):
     stage.write("127.0.28.1", check="none")
     async with stage.running() as service:
         asyncio.get_running_loop().call_later(0, tick)
-        await until(lambda: TIMER_FAILED in service.view().troubles)
+        await until(lambda: TIMER_FAILED in texts_of(service.view().troubles))
     assert 'event=task_failed task="tick"' in caplog.text
 
 

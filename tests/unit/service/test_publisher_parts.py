@@ -7,6 +7,7 @@ from typing import Any
 import pytest
 from support.stages.service import GREETS, REFUSES, Stage
 from support.waiting import until
+from support.worlds.views import texts_of
 
 from rrdns.model.names import from_text
 from rrdns.service import publisher as module
@@ -53,7 +54,7 @@ async def test_a_dead_node_is_removed_even_if_an_input_fails(
             with monkeypatch.context() as patch:
                 patch.setattr(publisher, "_inputs", replace(publisher._inputs, **{name: fail}))
                 await follows(name, REFUSES, {"127.0.4.1"})
-                (trouble,) = service.troubles()
+                (trouble,) = texts_of(service.troubles())
                 assert "could not be applied: see the log" in trouble
             await follows(name, GREETS, BOTH)
             await until(lambda: not service.troubles(), "no trouble is left")
@@ -92,6 +93,8 @@ async def test_a_part_that_fails_keeps_no_configuration_from_the_others(
             stage.write("127.0.4.1", domains="new.test")
             assert not (await service.reload()).errors
             assert from_text("new.test") in service.publisher.table.snapshot.domains
-            assert "NodeChecks still uses an older configuration" in " ".join(service.troubles())
+            assert "NodeChecks still uses an older configuration" in " ".join(
+                texts_of(service.troubles())
+            )
         await service.reload()
         assert not service.troubles()

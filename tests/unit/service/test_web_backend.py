@@ -6,6 +6,7 @@ from types import SimpleNamespace
 from typing import Any
 
 import pytest
+from support.worlds.views import internal
 
 from rrdns.service import web_backend as pagebackend
 from rrdns.service.web_backend import PageBackend
@@ -19,7 +20,7 @@ class _Backend(SimpleNamespace):
     def view(self) -> int:
         return threading.get_ident()
 
-    def troubles(self) -> tuple[str, ...]:
+    def troubles(self) -> tuple:
         raise ValueError("a fault")
 
 
@@ -43,4 +44,4 @@ async def test_an_http_request_does_not_wait_for_a_stuck_loop(
     # This call blocks the main event loop, so the loop cannot respond and the call times out.
     with pytest.raises(TimeoutError):
         pages.view()
-    assert pages.troubles() == ("the main event loop hangs",)
+    assert pages.troubles() == internal("the main event loop hangs")

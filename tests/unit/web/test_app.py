@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 from support.stages.web import FakeBackend, control_client, tcp_client
 from support.worlds.assessments import fast_state
-from support.worlds.views import cluster
+from support.worlds.views import cluster, internal
 
 from rrdns.model.targets import Verdict
 from rrdns.store.guard import Guard
@@ -43,7 +43,7 @@ async def test_metrics_are_text_by_default_and_openmetrics_when_requested() -> N
 @pytest.mark.parametrize(
     ("path", "change", "said"),
     [
-        ("/healthz", {"troubles": ("one thing", "another")}, "one thing\nanother\n"),
+        ("/healthz", {"troubles": internal("one thing", "another")}, "one thing\nanother\n"),
         (
             "/readyz",
             {"ready": False},
@@ -196,7 +196,7 @@ async def test_a_file_name_that_is_no_utf_8_stands_in_pages() -> None:
     view = cluster()
     view = replace(view, reload=replace(view.reload, last_successful=False, last_error=name))
     backend = FakeBackend(view)
-    backend.now = replace(backend.now, troubles=(name,))
+    backend.now = replace(backend.now, troubles=internal(name))
     async with tcp_client(backend) as session:
         for path in ("/", "/healthz"):
             async with session.get(path) as response:

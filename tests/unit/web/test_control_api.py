@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 from support.stages.web import FakeBackend, control_client, tcp_client
-from support.worlds.views import cluster
+from support.worlds.views import cluster, internal
 from yarl import URL
 
 from rrdns.model.targets import Override, Verdict
@@ -110,7 +110,7 @@ async def test_other_servers_are_compared_on_request(tmp_path: Path) -> None:
             found = await response.json()
             assert list(found) == ["other_servers"]
             assert found["other_servers"][0]["state"] == "silent"
-        backend.now = replace(backend.now, troubles=("no node can be checked",))
+        backend.now = replace(backend.now, troubles=internal("no node can be checked"))
         async with session.get("/api/v1/compare?server=203.0.113.53") as response:
             assert (await response.json())["troubles"] == ["no node can be checked"]
         async with session.get("/api/v1/compare?server=ns1") as response:

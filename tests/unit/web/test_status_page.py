@@ -8,7 +8,7 @@ from html.parser import HTMLParser
 
 from support.stages.web import FakeBackend, tcp_client
 from support.worlds.assessments import Assessed, fresh
-from support.worlds.views import UNIX_NOW, cluster, host, make_view, member, state
+from support.worlds.views import UNIX_NOW, cluster, host, internal, make_view, member, state
 
 from rrdns.features.alerts.queue import HookState
 from rrdns.features.alerts.status import AlertStatus
@@ -149,7 +149,7 @@ def test_trouble_has_a_banner() -> None:
     refused = replace(view.reload, last_successful=False, last_error="a:1:1: no\nb:2:2: no")
     assert "was refused : a:1:1: no (and 1 more)" in read(replace(view, reload=refused)).text
     assert "not ready yet" in read(replace(view, ready=False)).text
-    assert "a loop sleeps" in read(replace(view, troubles=("a loop sleeps",))).text
+    assert "a loop sleeps" in read(replace(view, troubles=internal("a loop sleeps"))).text
     state = AlertStatus((), (HookState("mail", 2, "no such program", UNIX_NOW),))
     view = replace(view, features=(FeatureStatus({"alerts": alerts_document(state)}),))
     assert "Notification by mail failed : no such program" in read(view).text

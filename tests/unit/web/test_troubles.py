@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 from support.stages.service import Stage
 from support.waiting import until
-from support.worlds.views import make_view
+from support.worlds.views import internal, make_view, texts_of
 
 from rrdns.features.alerts.lifecycle import Alert
 from rrdns.features.alerts.messages import Conditions
@@ -28,7 +28,7 @@ def alerts(view: View) -> dict[str, tuple[str, str]]:
 
 def test_one_kind_of_problem_does_not_hide_another() -> None:
     kinds = (TroubleKind.KEY, TroubleKind.KEY_FILE, TroubleKind.SIGNING)
-    lines = (*(Trouble.of(kind, f"about {kind}") for kind in kinds), "a thread has died")
+    lines = (*(Trouble(kind, f"about {kind}") for kind in kinds), *internal("a thread has died"))
     assert alerts(make_view()) == {}
     assert alerts(replace(make_view(), troubles=lines)) == {
         "RrdnsInternalFault": ("page", "a thread has died"),
@@ -40,7 +40,7 @@ def test_one_kind_of_problem_does_not_hide_another() -> None:
 def test_brief_stalls_do_not_add_up_to_a_page() -> None:
     conditions, view = Conditions(), make_view()
     for number in range(60):
-        troubles = ("a DNS server loop makes no progress",) if number % 6 else ()
+        troubles = internal("a DNS server loop makes no progress") if number % 6 else ()
         now = replace(view, troubles=troubles, unix_now=view.unix_now + 5 * number)
         assert "RrdnsInternalFault" not in dict(conditions.evaluate(now, ()).values.keys())
 
@@ -51,7 +51,7 @@ async def test_a_dead_task_of_a_running_server_pages(
     monkeypatch.setattr("rrdns.service.first_address_counts._SECONDS", "no number")
     stage.write("127.0.28.1", check="none")
     async with stage.running() as service:
-        await until(lambda: "sample has stopped" in " ".join(service.troubles()))
+        await until(lambda: "sample has stopped" in " ".join(texts_of(service.troubles())))
         severity, reason = alerts(service.view())["RrdnsInternalFault"]
     assert (severity, "sample has stopped" in reason) == ("page", True)
 

@@ -280,7 +280,7 @@ async def test_a_server_that_waits_for_a_key_generates_none_while_the_peer_is_do
     await world.signing.renew()
     await world.restart()
     assert not world.signing.current.keys
-    assert "127.0.0.1 gives no answer for it now" in " ".join(world.signing.troubles())
+    assert "127.0.0.1 gives no answer for it now" in " ".join(world.signing.current.troubles)
 
 
 async def test_a_profile_with_only_hosted_zones_waits_for_the_peer(world):

@@ -55,19 +55,19 @@ async def test_a_key_that_vanished_makes_no_zone_unsigned(world: SigningStage) -
     # The lost key file does not block a domain list change: the key in memory keeps signing.
     await world.publisher.revise(lambda config: replace(config, domains={}))
     assert set(world.publisher.table.snapshot.signed) == {ZONE}
-    assert "is missing" in " ".join(world.signing.troubles())
+    assert "is missing" in " ".join(world.signing.current.troubles)
     assert world.signing.failures == 2
     # After a restart the key is no longer in memory, so the zone gets SERVFAIL.
     snapshot = (await world.start()).table.snapshot
     assert snapshot.withheld == {ZONE}
     assert not snapshot.signed
-    assert "is missing" in " ".join(world.signing.troubles())
+    assert "is missing" in " ".join(world.signing.current.troubles)
     for path, octets in kept.items():
         path.write_bytes(octets)
         path.chmod(0o600)
     await world.signing.renew()
     assert set(world.publisher.table.snapshot.signed) == {ZONE}
-    assert list(world.signing.troubles()) == []
+    assert list(world.signing.current.troubles) == []
 
 
 async def test_a_file_server_that_is_silent_holds_nothing_up(
@@ -82,7 +82,7 @@ async def test_a_file_server_that_is_silent_holds_nothing_up(
     for _ in range(2):
         await world.publisher.revise(lambda config: replace(config, domains={}))
         assert set(world.publisher.table.snapshot.signed) == {ZONE}
-    (trouble,) = world.signing.troubles()
+    (trouble,) = world.signing.current.troubles
     assert "its disk or file server is not responding" in trouble
     monkeypatch.setattr(module, "_READ_SECONDS", 30.0)
     # Write to the FIFO to unblock the hanging read, then restore the regular file.
@@ -91,7 +91,7 @@ async def test_a_file_server_that_is_silent_holds_nothing_up(
     private.write_text(text)
     await until(lambda: not world.signing._patience.hangs)
     await world.signing.renew()
-    assert all("silent" not in each for each in world.signing.troubles())
+    assert all("silent" not in each for each in world.signing.current.troubles)
 
 
 async def test_without_generate_a_key_has_to_be_there(world: SigningStage) -> None:
@@ -110,7 +110,7 @@ async def test_no_time_in_a_file_takes_the_signatures_away(world: SigningStage) 
     # anyway.
     private.write_text(text.replace("Activate: 20", "Activate: 21"))
     assert set((await world.reload()).signed) == {ZONE}
-    (trouble,) = world.signing.troubles()
+    (trouble,) = world.signing.current.troubles
     assert "but this machine's clock says" in trouble
     # End times that BIND scheduled in advance are ignored: rrdns generates no successor key.
     private.write_text(text + "Inactive: 20200101000000\nDelete: 20200102000000\n")
@@ -160,7 +160,7 @@ async def test_a_key_of_another_server_is_waited_for(
         world.path.write_text(text)
         snapshot = await world.reload()
     assert (snapshot.signed, snapshot.withheld) == ({}, {ZONE} if is_new else frozenset())
-    assert list(world.signing.troubles()) == [other]
+    assert list(world.signing.current.troubles) == [other]
     assert starts == [is_new]
     # A zone or profile added later was never served unsigned here, so it gets SERVFAIL.
     like = "{dnssec: true, nameservers: [ns1.example.com.], mx: none}"
@@ -202,7 +202,7 @@ async def test_a_full_disk_leaves_a_zone_unsigned_that_never_was_signed(
         patch.setattr(keys, "replace_file", refuse)
         snapshot = (await world.start()).table.snapshot
         assert (snapshot.signed, snapshot.withheld) == ({}, frozenset())
-        (trouble,) = world.signing.troubles()
+        (trouble,) = world.signing.current.troubles
         assert "cannot write the key Kexample.com.+013+" in trouble
         assert "No space left on device; example.com stays unsigned until that is fixed" in trouble
         with pytest.raises(KeyFileError, match="No space left"):

@@ -198,7 +198,10 @@ async def test_a_new_hosted_zone_follows_the_withdrawal_of_its_profile(world, na
         await step()
         snapshot = world.publisher.table.snapshot
         assert (snapshot.withheld, set(snapshot.signed)) == (set(), set())
-        assert (world.signing.current.ended, world.signing.troubles()) == (("default", SHOP), ())
+        assert (world.signing.current.ended, world.signing.current.troubles) == (
+            ("default", SHOP),
+            (),
+        )
 
 
 async def test_a_lost_own_key_does_not_follow_the_withdrawal(world: Stage) -> None:

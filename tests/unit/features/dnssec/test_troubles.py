@@ -43,7 +43,7 @@ async def world(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> AsyncIterato
 def kinds(world: SigningStage, signings: Signings | None = None) -> list[str]:
     signings = signings or world.signing.current
     lines = key_troubles(signings, world.publisher.config)
-    assert tuple(lines) == signings.troubles
+    assert tuple(line.text for line in lines) == signings.troubles
     return [line.kind for line in lines]
 
 
