@@ -64,6 +64,8 @@ async def test_an_unreadable_key_is_left_to_the_alert_about_state_files(
     await world.start()
     for path in world.files():
         path.write_text("damaged")
+    await world.signing.renew()
+    assert kinds(world) == ["key_file"]
     await world.start()
     assert kinds(world) == ["key_file"]
 
