@@ -17,9 +17,10 @@ from rrdns.config.files.loader import LoadResult, load
 from rrdns.config.files.reading import read_bytes
 from rrdns.config.lists.claims import Lists
 from rrdns.config.lists.losses import losses, refusal
+from rrdns.config.lists.refusals import Refusal
 from rrdns.config.lists.served import Served, decide, needs_fetch
 from rrdns.features.whole_zones.model import LoadCache
-from rrdns.model.errors import Problem, RrdnsError, Severity
+from rrdns.model.errors import RrdnsError, Severity
 from rrdns.model.settings import DEFAULT_STATE_DIRECTORY, Config
 from rrdns.model.sources import API
 from rrdns.model.texts import in_utf_8
@@ -55,7 +56,7 @@ class Comparison(NamedTuple):
     """
 
     accepted: LoadResult
-    losses: list[Problem]
+    refusal: Refusal
     is_undecided: bool
 
 
@@ -78,8 +79,9 @@ def load_or_recall(path: str) -> LoadResult:
         return loaded
     # Include errors that explain the loss, such as an unreadable directory.
     own = (each for each in loaded.problems if each.file == path)
-    why = [each for each in own if each.severity is Severity.ERROR]
-    accepted = replace(found.accepted, stale="\n".join(map(str, (*why, *found.losses))))
+    causes = [each for each in own if each.severity is Severity.ERROR]
+    refused = replace(found.refusal, causes=causes)
+    accepted = replace(found.accepted, stale=refused.text(), refusal=refused)
     if not found.is_undecided:
         return accepted
     # A source may run a command, so it is fetched only after root is given up, by a first reload.
@@ -120,7 +122,7 @@ def lost_since_accepted(loaded: LoadResult, fetched: Lists = NO_LISTS) -> Compar
     if any(source.name != API for source in config.sources.others):
         # Only a running server knows which fetched lists it holds back.
         lost.append("accepting also applies any fetched list that the status shows as held back")
-    return Comparison(accepted, [refusal(loaded, lost)], bool(unknown - fetched.keys()))
+    return Comparison(accepted, refusal(loaded, lost), bool(unknown - fetched.keys()))
 
 
 def _with_saved_zones(served: Served) -> Served:

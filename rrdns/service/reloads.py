@@ -16,8 +16,8 @@ from rrdns.config.files.loader import LoadResult, Recall, load
 from rrdns.config.files.reading import Reader, Stamp
 from rrdns.config.files.watch import Watcher
 from rrdns.config.lists.domain_set import CONFIGURATION
-from rrdns.config.lists.losses import ACCEPT_ADVICE, naming_held_lists
 from rrdns.config.lists.outline import Outline
+from rrdns.config.lists.refusals import LossError, Refusal, accept_advice
 from rrdns.features.whole_zones.model import KnownFile, LoadCache
 from rrdns.model.errors import ConfigError, Problem, RrdnsError, Severity
 from rrdns.model.names import Name
@@ -75,6 +75,8 @@ class Reloads(Component):
                 in_part=False,
                 stale=True,
             )
+        # Set while the last error is a refusal for losses.
+        self._refusal = loaded.refusal
         self.files: Mapping[str, Stamp | None] = loaded.files
         self.outline = Outline.of(loaded.from_files, loaded.texts)
         self.broken_zones = loaded.broken_zones
@@ -95,8 +97,10 @@ class Reloads(Component):
     @property
     def state(self) -> ReloadState:
         """The outcome of the last load; a refusal also names the fetched lists held back now."""
-        error, held = self._state.last_error, self._domain_lists.held_fetches()
-        return replace(self._state, last_error=error and naming_held_lists(error, held))
+        if self._refusal is None:
+            return self._state
+        held = self._domain_lists.held_fetches()
+        return replace(self._state, last_error=self._refusal.text(held))
 
     async def start(self, stack: AsyncExitStack) -> None:
         """Unblock SIGHUP and start watching files; a SIGHUP sent during startup arrives now."""
@@ -118,12 +122,11 @@ class Reloads(Component):
             text = f"the zone file {file} has no records"
             if file in self._accepted_empty_files:
                 concerns.append(Concern(Level.OK, text))
-            elif ACCEPT_ADVICE in (self._state.last_error or ""):
+            elif self._refusal is not None:
                 # Only the refusal advises accepting, because it names all that this would apply.
                 concerns.append(Concern(Level.WARNING, text))
             else:
-                held = {**lists.held_files, **lists.held_fetches()}
-                advice = naming_held_lists(ACCEPT_ADVICE, held)
+                advice = accept_advice({**lists.held_files, **lists.held_fetches()})
                 concerns.append(Concern(Level.WARNING, f"{text}: restore them; {advice}"))
         return FeatureStatus({}, concerns=concerns)
 
@@ -153,6 +156,9 @@ class Reloads(Component):
             before, answered = self._publisher.config, self._publisher.table.snapshot
             try:
                 loaded = await self._load(accept)
+            except LossError as error:
+                held = self._domain_lists.held_fetches()
+                return self._refuse(error.refusal.text(held), error.refusal)
             except RrdnsError as error:
                 return self._refuse(str(error))
             except Exception as error:
@@ -162,6 +168,7 @@ class Reloads(Component):
                 self._notify_systemd("READY=1")
             errors = _errors(loaded)
             self._state = _taken_over(errors, time.time(), self._state.last_success_at)
+            self._refusal = None
             lines = await self._log_changes(before, answered)
             lost = lost_mta_sts_names(before, self._publisher.config)
             for line in lost:
@@ -276,9 +283,10 @@ class Reloads(Component):
         with closing(Reader()) as reader:
             return read_changed(changed, self._cache_with_zones(), reader)
 
-    def _refuse(self, errors: str) -> ReloadResult:
+    def _refuse(self, errors: str, refusal: Refusal | None = None) -> ReloadResult:
         self._state = replace(self._state, last_successful=False, last_error=errors, in_part=False)
-        lines = naming_held_lists(errors, self._domain_lists.held_fetches()).splitlines()
+        self._refusal = refusal
+        lines = errors.splitlines()
         _log.error("event=reload_refused errors=%d", len(lines))
         for line in lines:
             _log.error("event=config_problem %s", line)

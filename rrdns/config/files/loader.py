@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, TypeAlias
 
 from rrdns.config.files.exposed_secrets import exposed_secrets
 from rrdns.config.files.reading import Reader, Stamp, read_file
+from rrdns.config.lists.refusals import Refusal
 from rrdns.config.lists.served import Served
 from rrdns.config.lists.shrinking import HeldBackList, LastList, why_held_back
 from rrdns.config.resolve import Inputs, ResolveResult, referenced_files, resolve
@@ -50,8 +51,9 @@ class LoadResult:
 
     `broken_zones` maps each faulty zone file to its first error, and `zone_files` holds the state
     of each pattern. `cache` holds the parsed zone files for the next load. `stale` is set if this
-    is the last accepted configuration, and says why the files on disk were refused. `is_undecided`
-    adds that they may be acceptable after all, once their domain lists have been fetched.
+    is the last accepted configuration, and says why the files on disk were refused. `refusal` is
+    set too if that was for their losses. `is_undecided` adds that they may be acceptable after all,
+    once their domain lists have been fetched.
     """
 
     config: Config
@@ -64,6 +66,7 @@ class LoadResult:
     unsigned: tuple[Problem, ...] = ()
     broken_zones: Mapping[str, str] = field(default_factory=dict)
     stale: str | None = None
+    refusal: Refusal | None = None
     cache: LoadCache = field(default_factory=LoadCache)
     zone_files: Mapping[str, SourceState] = field(default_factory=dict)
     held_lists: Mapping[str, DomainMap] = field(default_factory=dict)

@@ -55,6 +55,18 @@ async def test_a_refusal_names_the_held_back_lists(stage: Stage, directory: Path
     assert "any fetched list" in stale
 
 
+async def test_a_refusal_ends_with_the_next_reload(stage: Stage, directory: Path) -> None:
+    async with stage.running() as service:
+        good = stage.path.read_text()
+        for text, expected in ((good + "colour: red\n", "colour"), (good, "None")):
+            stage.path.write_text(good.removesuffix(LOSS))
+            assert (await service.reload()).refused
+            stage.path.write_text(text)
+            await service.reload()
+            error = str(service.view().reload.last_error)
+            assert (expected in error, "--accept" in error) == (True, False)
+
+
 async def test_a_file_whose_acceptance_was_refused_is_named(stage: Stage, directory: Path) -> None:
     async with stage.running() as service:
         (directory / "main.txt").write_text("")

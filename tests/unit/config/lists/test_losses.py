@@ -5,7 +5,8 @@ from dataclasses import replace
 import pytest
 from support.worlds.served import OWN_ZONE, PROFILE, content, loaded, names, write_zones
 
-from rrdns.config.lists.losses import ACCEPT_ADVICE, losses, refusal
+from rrdns.config.lists.losses import losses, refusal
+from rrdns.config.lists.refusals import ACCEPT_ADVICE
 from rrdns.config.lists.served import decide
 from rrdns.config.zones import NO_RECORDS
 from rrdns.features.whole_zones.replacing import with_zones
@@ -151,7 +152,7 @@ def test_a_refusal_names_all_that_accepting_applies_in_one_line(tmp_path):
         held_back={"main.txt": "all 9 domains are gone"},
         problems=(Problem("own.zone", 1, 1, "", NO_RECORDS),),
     )
-    assert refusal(files, ["one loss", "another"]).message == (
+    assert refusal(files, ["one loss", "another"]).problem().message == (
         "one loss; another; the zone file own.zone has no records; accepting also applies the list"
         f" main.txt (all 9 domains are gone); {ACCEPT_ADVICE}"
     )
