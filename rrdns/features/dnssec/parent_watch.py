@@ -176,7 +176,8 @@ class Parents(Component):
             self.behind.pop(apex, None)
             return parent
         query = peer_key_query(self._publisher.config, apex)
-        (seen,) = await query_peer_keys([query], _PEER_SECONDS, DS)
+        (replies,) = await query_peer_keys([query], _PEER_SECONDS, DS)
+        seen = replies.seen
         extra = {one: ds - parent.rdatas for one, ds in seen.items() if ds is not None}
         self.behind[apex] = ", ".join(one.address for one, ds in extra.items() if ds)
         silent = [one.address for one, ds in seen.items() if ds is None]

@@ -53,10 +53,10 @@ class PeerKeys(Component):
         """Query the peers now and return a message for each mismatch; safe on any event loop."""
         config, keys = self._publisher.config, self._signing.current.keys
         queries = {holder: peer_key_query(config, holder) for holder in holders if holder in keys}
-        seen = await query_peer_keys(queries.values(), _QUERY_SECONDS)
+        replies = await query_peer_keys(queries.values(), _QUERY_SECONDS)
         mismatches = {}
-        for holder, each in zip(queries, seen, strict=True):
-            if text := key_mismatch_message(config, holder, each, keys[holder]):
+        for holder, each in zip(queries, replies, strict=True):
+            if text := key_mismatch_message(config, holder, each.seen, keys[holder]):
                 mismatches[holder] = text
         return mismatches
 

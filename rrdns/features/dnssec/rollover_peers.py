@@ -72,7 +72,7 @@ class RolloverPeers(Component):
         queries = {holder: self._query(holder) for holder in set(asked.values())}
         results = await query_peer_keys(queries.values(), _QUERY_SECONDS)
         now, found = time.monotonic(), dict[Holder, Answers]()
-        for (holder, query), seen in zip(queries.items(), results, strict=True):
+        for (holder, query), (seen, _) in zip(queries.items(), results, strict=True):
             servers = () if query.apex is None else query.others
             answers = Answers(
                 {one: seen.get(one) for one in servers if one in seen or one not in query.aliases}

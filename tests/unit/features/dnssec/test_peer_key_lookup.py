@@ -134,7 +134,8 @@ async def test_a_server_shows_its_keys_or_none_or_says_nothing() -> None:
         results = await query_peer_keys(asked, 30)
         server.silent.add("example.com.")
         results += await query_peer_keys(asked[:1], 0.01)
-    assert [each.get(server.endpoint, "no zone") for each in results] == [
+    assert [each.servfails for each in results] == [set(), set(), {server.endpoint}, set()]
+    assert [each.seen.get(server.endpoint, "no zone") for each in results] == [
         {key.dnskey},
         "no zone",
         None,

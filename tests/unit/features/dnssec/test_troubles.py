@@ -12,6 +12,7 @@ from support.worlds.signing import make_key
 
 from rrdns.features.dnssec import first_keys
 from rrdns.features.dnssec.key_directory import KeyDirectory
+from rrdns.features.dnssec.peer_key_lookup import PeerReplies
 from rrdns.features.dnssec.service import Signings
 from rrdns.features.dnssec.store import SignedFile
 from rrdns.features.dnssec.troubles import key_troubles
@@ -29,8 +30,8 @@ HOSTED = "$ORIGIN shop.test.\n@ 60 SOA ns.panel.test. root 1 7200 900 604800 60\
 
 @pytest.fixture
 async def world(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> AsyncIterator[SigningStage]:
-    async def no_replies(queries, _seconds, **_):
-        return [{} for _ in queries]
+    async def no_replies(queries, _seconds):
+        return [PeerReplies({}) for _ in queries]
 
     monkeypatch.setattr(first_keys, "query_peer_keys", no_replies)
     monkeypatch.setattr(first_keys, "_TURN_SECONDS", 0.0)
@@ -96,8 +97,9 @@ async def test_an_old_ds_pages_for_an_own_zone_but_not_for_a_customer(world: Sig
 async def test_unsigned_answers_below_a_ds_page_although_a_peer_signs(
     world: SigningStage, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    async def signed_by_peer(queries, _seconds, **_):
-        return [{Endpoint("192.0.2.54", 53): {make_key(each.apex).dnskey}} for each in queries]
+    async def signed_by_peer(queries, _seconds):
+        peer = Endpoint("192.0.2.54", 53)
+        return [PeerReplies({peer: {make_key(each.apex).dnskey}}) for each in queries]
 
     with fake_resolver(f"plain.test. {OLD_DS}") as parent:
         world.write(f"parent_resolver: '{parent.endpoint}'")
