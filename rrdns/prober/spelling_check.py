@@ -211,7 +211,7 @@ async def check_recipient(
         respelled = replace(target, settings=replace(settings, recipient=envelope.recipient))
         return await prober(respelled, helo=helo, on_verdict=lambda _: None)
 
-    speller = Speller(Envelope("", settings.recipient or ""), state, CheckKind.FAST)
+    speller = Speller(settings.fast_envelope, state, CheckKind.FAST)
     result = await speller.ask(ask)
     if has_turn(target, CheckKind.FAST, fleet):
         result = await speller.trial(ask, settings.command_timeout_seconds, transcript) or result

@@ -123,7 +123,7 @@ async def _transact(
         if is_due and (reply.ok or reply.phase == "rcpt"):
             return postmaster.judge_postmaster(reply, settings, memory, now, jail)
         return postmaster.judge_sender(reply, settings, memory)
-    speller = Speller(_envelope(target), state, CheckKind.TRANSACTION)
+    speller = Speller(settings.envelope, state, CheckKind.TRANSACTION)
     if settings.samples:
         replies: dict[str, ProbeResult] = {}
         for name in transaction.sending_order(settings):
@@ -163,7 +163,7 @@ async def _send(
         from email.utils import formatdate
 
         nonce = os.urandom(NONCE_BYTES)
-        message = build_message(message_name, *_envelope(target), formatdate(), nonce)
+        message = build_message(message_name, *_settings(target).envelope, formatdate(), nonce)
 
     def new_dialogue(own_name: str) -> Dialogue:
         if fresh is None:
@@ -181,11 +181,6 @@ async def _send(
     )
     target = replace(target, settings=settings)
     return await probe(target, helo=helo, transcript=transcript, new_dialogue=new_dialogue)
-
-
-def _envelope(target: Target) -> Envelope:
-    settings = _settings(target)
-    return Envelope(settings.sender or "", settings.recipient or "")
 
 
 def _settings(target: Target) -> TransactionSettings:
