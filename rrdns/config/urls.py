@@ -96,6 +96,12 @@ def shown(url: str) -> str:
     return f"{scheme}://{place if scheme == 'sqlite' else _without_query(place)}"
 
 
+def account(url: str, secret_file: str | None) -> tuple[str, str, str]:
+    """Return what tells two accounts at one URL apart: the user, a secret's file, the password."""
+    user, _, password = parts(url)[1].partition(":")
+    return user, secret_file or "", password
+
+
 def has_password(url: str) -> bool:
     """Return whether a URL contains a password."""
     return ":" in parts(url)[1]

@@ -69,8 +69,7 @@ class SqlQuery(Kind):
     @property
     def account(self) -> tuple[str, ...]:
         """The URL's user, the name of the password file, and the URL's password."""
-        user, _, password = urls.parts(self.url)[1].partition(":")
-        return (user, self.password_file or "", password)
+        return urls.account(self.url, self.password_file)
 
     @property
     def shown_before(self) -> tuple[str, ...]:

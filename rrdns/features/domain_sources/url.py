@@ -89,8 +89,7 @@ class WebPage(Kind):
     @property
     def account(self) -> tuple[str, ...]:
         """The URL's user, the name of the file of headers, and the URL's password."""
-        user, _, password = urls.parts(self.url)[1].partition(":")
-        return (user, self.headers_file or "", password)
+        return urls.account(self.url, self.headers_file)
 
     @property
     def shown_before(self) -> tuple[str, ...]:

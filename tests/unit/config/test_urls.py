@@ -76,3 +76,8 @@ def test_the_names_of_earlier_releases() -> None:
     assert urls.shown_before("postgresql://u:p@db/panel?x=y") == ()
     assert urls.shown_before("postgresql://u:p/w@db/panel") == ("postgresql://u:p/w@db/panel",)
     assert urls.shown_before("mysql://u@db:1/panel?x=a@b") == ("mysql://b",)
+
+
+def test_an_account_is_a_user_a_file_and_a_password() -> None:
+    assert urls.account("mysql://ann:a:b@db.test/panel", None) == ("ann", "", "a:b")
+    assert urls.account("https://panel.test/", "token") == ("", "token", "")
