@@ -10,7 +10,7 @@ from rrdns.config.files.reading import Stamp, stamp
 from rrdns.model.settings import Config
 from rrdns.process.threads import start_thread
 from rrdns.service.component import Component
-from rrdns.service.lists import DomainLists
+from rrdns.service.lists.domain_lists import DomainLists
 from rrdns.service.publisher import Publisher
 from rrdns.service.reloads import Reloads
 from rrdns.service.state_directory import StateDirectory

@@ -25,7 +25,7 @@ from rrdns.model.settings import DEFAULT_STATE_DIRECTORY, Config
 from rrdns.model.sources import API
 from rrdns.model.texts import in_utf_8
 from rrdns.service.accepted_zones import SavedFileReader, with_kept_zones
-from rrdns.service.saved_lists import saved_contents
+from rrdns.service.lists.saved_lists import saved_contents
 from rrdns.store.accepted import AcceptedFile
 from rrdns.store.lists import kept_list
 

@@ -15,8 +15,8 @@ from rrdns.process.threads import run_in_thread
 from rrdns.service.answers import Answers
 from rrdns.service.checks import NodeChecks
 from rrdns.service.component import Component
-from rrdns.service.domains import Domains
-from rrdns.service.lists import DomainLists
+from rrdns.service.lists.domain_lists import DomainLists
+from rrdns.service.lists.domains import Domains
 from rrdns.service.overrides import OperatorOverrides
 from rrdns.service.publisher import Publisher
 from rrdns.service.reloads import Reloads

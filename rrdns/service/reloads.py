@@ -28,7 +28,7 @@ from rrdns.process.threads import in_background
 from rrdns.selection.overrides import released
 from rrdns.service.accepted_zones import with_kept_zones
 from rrdns.service.component import Component
-from rrdns.service.lists import NO_LOSS, Accept, DomainLists
+from rrdns.service.lists.domain_lists import NO_LOSS, Accept, DomainLists
 from rrdns.service.publisher import Publisher
 from rrdns.web.concerns import Concern, Level
 from rrdns.web.feature_status import FeatureStatus

@@ -37,8 +37,8 @@ _CONSTANTS = {
     "features.primaries.client._CONNECT_SECONDS": 60.0,
     "features.primaries.client._SILENCE_SECONDS": 60.0,
     "service.checks._FIRST_ROUND_SECONDS": 60.0,
-    "service.first_fetch._SECONDS": 60.0,
-    "service.list_contents._FIRST_SECONDS": 60.0,
+    "service.lists.first_fetch._SECONDS": 60.0,
+    "service.lists.list_contents._FIRST_SECONDS": 60.0,
 }
 
 

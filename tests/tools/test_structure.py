@@ -179,9 +179,9 @@ def test_few_features_have_hooks_outside_the_configuration_and_the_commands() ->
         ("server.misses", "acme"),
         ("service.answers", "acme"),
         # The core merges the lists of all sources, and so fetches them and starts their pollers.
-        ("service.first_fetch", "domain_sources"),
-        ("service.list_contents", "domain_sources"),
-        ("service.lists", "domain_sources"),
+        ("service.lists.first_fetch", "domain_sources"),
+        ("service.lists.list_contents", "domain_sources"),
+        ("service.lists.domain_lists", "domain_sources"),
     }
 
 

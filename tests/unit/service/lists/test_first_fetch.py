@@ -7,8 +7,8 @@ from typing import Any
 
 import pytest
 
-from rrdns.service import first_fetch as firstlists
-from rrdns.service.first_fetch import FirstLists
+from rrdns.service.lists import first_fetch as firstlists
+from rrdns.service.lists.first_fetch import FirstLists
 
 
 def _source() -> Any:

@@ -16,8 +16,8 @@ from rrdns.features.domain_sources.sql import SqlFetcher
 from rrdns.features.domain_sources.url import WebFetcher
 from rrdns.model.errors import ConflictingChangeError, NoListError, NotSavedError
 from rrdns.model.names import from_text
+from rrdns.service.lists.skipped_names import skipped_by_api
 from rrdns.service.service import Service
-from rrdns.service.skipped_names import skipped_by_api
 from rrdns.store.lists import ListFiles
 
 PANEL = "sqlite:///panel.db"
@@ -309,7 +309,7 @@ async def test_skipped_api_names_are_searched_again_only_if_a_change_affects_the
         stage.path.write_text(text.replace("profiles:", zone))
         assert not (await service.reload()).refused
         search = Mock(wraps=skipped_by_api)
-        monkeypatch.setattr("rrdns.service.lists.skipped_by_api", search)
+        monkeypatch.setattr("rrdns.service.lists.domain_lists.skipped_by_api", search)
         await service.domains.add(["new.test"], None)
         search.assert_not_called()
         for left, name in ((2, "one.test"), (1, "clash.test")):

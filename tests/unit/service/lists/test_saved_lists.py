@@ -10,7 +10,7 @@ from rrdns.model.domain_changes import Changes
 from rrdns.model.domains import NO_DOMAINS, DomainMap
 from rrdns.model.names import from_text
 from rrdns.model.sources import Source
-from rrdns.service.saved_lists import SavedLists
+from rrdns.service.lists.saved_lists import SavedLists
 from rrdns.store.lists import ListFiles
 
 PANEL = Source("panel", "default", None, ("pa:nel",))

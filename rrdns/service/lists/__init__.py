@@ -1,0 +1,1 @@
+"""The domain lists of a running server: fetched, edited, saved and published."""
