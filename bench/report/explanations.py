@@ -29,10 +29,6 @@ EXPLANATIONS: Mapping[str, str] = {
         "With one query per connection, both servers mainly pay for the kernel to accept and "
         "close connections."
     ),
-    "whole.start/nsd": (
-        "Startup is timed only once. On this machine, repeated starts of either server differ by "
-        "more than a second, and each server is sometimes the faster one."
-    ),
     "loops.ratio": (
         "The kernel does not divide the clients evenly between two loops. The `echo` rows show "
         "what a second loop gains with no DNS work at all."

@@ -1,6 +1,6 @@
 """Measures CPU per query, startup time and memory with many filtered domains."""
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
@@ -11,8 +11,8 @@ from bench.loads.names import domain_names, questions
 from bench.measure.cpu import proportional_bytes, resident_bytes
 from bench.measure.options import Options
 from bench.measure.rounds import measured
-from bench.measure.running import Running, started, workplace
-from bench.report.tables import Headline, Section, compared, display, markdown_table
+from bench.measure.running import started, workplace
+from bench.report.tables import Headline, Section, compared, display, markdown_table, with_spread
 from bench.servers import OTHERS, RRDNS
 from bench.servers.rrdns import BASELINE, NATIVE, PYTHON
 from bench.servers.world import Job
@@ -37,7 +37,7 @@ def many_domains(options: Options) -> list[Section]:
         load = partial(client.drive, stream, options.client, messages)
         rounds = measured(up, load, options.rounds, load)
         starts = {one.name: one.start_seconds for one in up}
-        lines = footprint(up, sizes, resident)
+        lines = footprint({name: [seconds] for name, seconds in starts.items()}, sizes, resident)
     method = "MX queries over UDP for random domains, at full load."
     cost = compared("domains", f"{count:,} domains", rounds, _SUBJECTS, method)
     return [
@@ -59,19 +59,18 @@ def footprint_headline(
 
 
 def footprint(
-    servers: list[Running], sizes: Mapping[str, float], resident: Mapping[str, float]
+    starts: Mapping[str, Sequence[float]], sizes: Mapping[str, float], resident: Mapping[str, float]
 ) -> list[str]:
-    """Return the lines of a Markdown table of start times and memory (megabytes), by server."""
+    """Return the lines of a Markdown table of startup seconds and megabytes, by server."""
     rows = [
-        (
-            *(display(one.name), f"{one.start_seconds:.2f}"),
-            *(f"{sizes[one.name]:.0f}", f"{resident[one.name]:.0f}"),
-        )
-        for one in servers
+        (display(name), with_spread(seconds), f"{sizes[name]:.0f}", f"{resident[name]:.0f}")
+        for name, seconds in starts.items()
     ]
+    count = max(map(len, starts.values()), default=1)
+    how = "timed once" if count == 1 else f"the median of {count} starts"
     return [
-        "Startup is timed once, from launch to the first answer. Proportional memory counts a"
-        " shared page once; resident memory counts it for each process.",
+        f"Startup is {how}, from launch to the first answer. Proportional memory counts a shared"
+        " page once; resident memory counts it for each process.",
         "",
         *markdown_table(("server", "startup, s", "proportional memory, MB", "resident, MB"), rows),
     ]

@@ -5,13 +5,14 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
+from statistics import median
 
 from bench.loads import client
 from bench.loads.client import Stream, write_messages
 from bench.loads.names import domain_names
 from bench.measure.cpu import proportional_bytes, resident_bytes
 from bench.measure.options import Options
-from bench.measure.rounds import measured
+from bench.measure.rounds import in_turn, measured
 from bench.measure.running import (
     memory_place,
     started,
@@ -22,9 +23,11 @@ from bench.scenarios.domains import footprint, footprint_headline
 from bench.servers.knot import KNOT
 from bench.servers.nsd import NSD
 from bench.servers.rrdns import NATIVE, variant
-from bench.servers.world import Job, write_whole_zones
+from bench.servers.world import Job, Server, write_whole_zones
 
 ZONES = 50_000
+# Single starts of one server can differ by a third.
+_STARTS = 7
 _ASKED = (("", "MX"), ("", "A"), ("www.", "A"), ("www.", "AAAA"), ("ftp.", "A"))
 _MEGABYTE = 1e6
 
@@ -51,19 +54,34 @@ def _beside_others(options: Options, names: Sequence[str], zones: Path) -> list[
             client.drive, Stream(options.seconds, options.clients), options.client, messages
         )
         rounds = measured(up, load, options.rounds, load)
-        starts = {one.name: one.start_seconds for one in up}
-        lines = footprint(up, sizes, resident)
+    starts = timed_starts(servers, job, options.size(_STARTS, 2))
+    lines = footprint(starts, sizes, resident)
     method = "UDP queries for random names at full load. Each zone has a file with 12 records."
     cost = compared("whole", f"{count:,} hosted zones", rounds, (NATIVE,), method)
-    figures = {**cost.figures, **beside("start", starts), **beside("memory", sizes)}
-    headline = footprint_headline(f"{count:,} hosted zones", starts, sizes)
-    return [replace(cost, lines=[*cost.lines, "", *lines], figures=figures, headlines=[headline])]
+    medians = {name: median(seconds) for name, seconds in starts.items()}
+    headline = footprint_headline(f"{count:,} hosted zones", medians, sizes)
+    section = replace(cost, lines=[*cost.lines, "", *lines], headlines=[headline])
+    memory = {name: [megabytes] for name, megabytes in sizes.items()}
+    return [section.with_samples(beside("start", starts) | beside("memory", memory))]
 
 
-def beside(what: str, values: Mapping[str, float]) -> dict[str, float]:
-    """Return the ratio of rrdns's value to each other server's, keyed ``what/server``."""
-    others = values.keys() - {NATIVE} if NATIVE in values else ()
-    return {f"{what}/{name}": values[NATIVE] / values[name] for name in others}
+def timed_starts(servers: Sequence[Server], job: Job, count: int) -> dict[str, list[float]]:
+    """Start the installed servers in turn, each alone; return their startup seconds by name."""
+    starts: dict[str, list[float]] = {}
+    for server in in_turn(servers, count):
+        with started([server], job) as up:
+            for one in up:
+                starts.setdefault(one.name, []).append(one.start_seconds)
+    return starts
+
+
+def beside(what: str, samples: Mapping[str, Sequence[float]]) -> dict[str, list[float]]:
+    """Return the ratios of rrdns's samples to each other server's, keyed ``what/server``."""
+    others = samples.keys() - {NATIVE} if NATIVE in samples else ()
+    return {
+        f"{what}/{name}": [a / b for a, b in zip(samples[NATIVE], samples[name], strict=True)]
+        for name in others
+    }
 
 
 def questions(names: Sequence[str], count: int, seed: int = 3) -> list[tuple[str, str]]:

@@ -11,9 +11,11 @@ from bench.loads.dnsperf import Answered
 from bench.loads.names import domain_names, questions
 from bench.loads.smtp import Session, read_log
 from bench.measure.options import Options
+from bench.report.tables import Section
 from bench.scenarios.domains import beside_the_best
 from bench.scenarios.loops import rate_ratios
 from bench.scenarios.probes import hosts_and_nodes, intervals
+from bench.scenarios.wholezones import beside
 from bench.servers import SERVERS
 from bench.servers.world import Job, Server
 
@@ -85,6 +87,13 @@ def test_all_targets_are_different_and_some_host_has_each() -> None:
 def test_connections_are_read_up_to_the_last_whole_one() -> None:
     data = (1_500_000_000).to_bytes(8, "little") + (0x7F000001).to_bytes(4, "little") + b"\1"
     assert read_log(data + data[:5]) == [Session(1.5, 0x7F000001, True)]
+
+
+def test_one_slow_start_does_not_decide_the_ratio() -> None:
+    starts = {"rrdns": [9.0, 3.0, 3.0, 2.0, 3.0], "nsd": [3.0, 4.0, 4.0, 4.0, 4.0]}
+    section = Section("whole", "", []).with_samples(beside("start", starts))
+    assert section.figures == {"start/nsd": 0.75}
+    assert section.spreads == {"start/nsd": (0.75, 0.75)}
 
 
 # The servers' configurations.
