@@ -16,6 +16,7 @@ from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from copy import deepcopy
 from pathlib import Path
+from textwrap import dedent
 
 import pytest
 import yaml
@@ -38,7 +39,8 @@ ALL = ("filter1", "filter2", "filter3")
 
 
 def _scripts(text: str) -> list[str]:
-    return re.findall(r"^```sh operator\n(.*?)^```", text, re.DOTALL | re.MULTILINE)
+    blocks = re.findall(r"^ *```sh operator\n(.*?)^ *```", text, re.DOTALL | re.MULTILINE)
+    return list(map(dedent, blocks))
 
 
 async def _shell(
@@ -192,8 +194,8 @@ async def add_name_server(site: Installation, text: str) -> None:
             second.path.write_text(json.dumps(second.config))
             await second.start()
 
-    (script,) = _scripts(text)
-    script = script.replace(" /", f" {first.root}/").replace('"$server":', str(second.root))
+    copy, start = _scripts(text)
+    script = (copy + start).replace(" /", f" {first.root}/").replace('"$server":', str(second.root))
     await _shell(site, f"export RSYNC_RSH=false\n{script}", ssh)
     await site.until_returned(*ALL)
     for server in site.servers:
