@@ -169,7 +169,8 @@ def manual(page: str, start: str) -> str:
 
 
 def bring_up_to_date(source: Host, target: Host) -> None:
-    source.run(manual("operations.md", "server=").replace("ns3.", f"{target.name}."))
+    copy = manual("operations.md", "server=").replace("ns3.", f"{target.name}.")
+    source.run(copy + manual("operations.md", 'ssh "$server" systemctl enable'))
     assert target.is_running
 
 

@@ -97,5 +97,5 @@ def test_an_updated_server_starts_with_the_copied_configuration(
     current = ["192.0.2.12", "10 mx1.example.com.", "203.0.113.80"]
     assert answers(source) == current
 
-    source.run(manual("server="))
+    source.run(manual("server=") + manual('ssh "$server" systemctl enable'))
     assert answers(target) == current
