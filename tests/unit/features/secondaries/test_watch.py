@@ -10,6 +10,7 @@ from rrdns.features.secondaries.peer_versions import version_of
 from rrdns.features.secondaries.watch import Evidence, Watch
 from rrdns.model.endpoints import Endpoint
 from rrdns.model.names import from_text
+from rrdns.selection.snapshot import make_snapshot
 from rrdns.service.publisher import Publisher
 from rrdns.service.serials import ZoneSerials
 from rrdns.store.serials import Serials
@@ -73,3 +74,14 @@ async def test_a_dispute_lasts_until_the_peer_has_our_records(
     for is_disputed in (True, True, False):
         await watch._compare_hosted_zones()
         assert bool(list(watch.concerns())) is is_disputed
+
+
+def test_signed_hosted_zones_do_not_crowd_the_own_zones_out_of_a_sample() -> None:
+    text = TEXT.replace("  default:\n", "  default:\n    dnssec: true\n") + "dnssec: {keys: k}\n"
+    files = {f"shop{number}.test.zone": FILES["shop.test.zone"] for number in range(50)}
+    snapshot = make_snapshot(configure(text, files), {})
+    for _ in range(10):
+        zones = (
+            snapshot.zones[name] for name in module._sample(snapshot) if name in snapshot.zones
+        )
+        assert sorted(zone.whole is None for zone in zones) == [False, True]

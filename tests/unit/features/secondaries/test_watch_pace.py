@@ -104,3 +104,13 @@ async def test_the_sampling_stays_quick_while_records_differ(lab: Lab) -> None:
     lab.served = snapshot_of(CONFIGURATION.replace("10 mx1", "7 mx1"))
     await lab.samples_in(120)
     assert await lab.samples_in(60) == 12
+
+
+async def test_a_secondary_that_refuses_queries_gets_one_probe_at_a_time(
+    lab: Lab, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    zones, probed = [from_text("example.com"), from_text("wild.example")], []
+    monkeypatch.setattr(module, "_some_own", lambda _: zones)
+    lab.is_open, lab.probe = False, probed.append
+    await lab.samples_in(60)
+    assert probed == zones[:1]
