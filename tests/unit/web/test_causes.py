@@ -113,7 +113,7 @@ def reports(view):
         "table": next(x for x in terminal.getvalue().splitlines() if x.startswith("filter1")),
         "page": html.unescape(row),
         "explain": " ".join(explanation(view, "mx1.example.com", "A")["text"]),
-        "alert": Reasons(document).of("RrdnsNodeDown", labels),
+        "alert": Reasons(document, ()).of("RrdnsNodeDown", labels),
         "doctor": " ".join(each.text for each in server_findings(document["nodes"][0])),
     }
 

@@ -79,14 +79,14 @@ STATUS: dict[str, Any] = {
     ],
 )
 def test_the_reason_of_an_alert(name: str, labels: dict[str, str], why: str) -> None:
-    assert Reasons(read_status(STATUS)).of(name, labels) == why
+    assert Reasons(read_status(STATUS), ()).of(name, labels) == why
 
 
 def test_a_check_that_passed_explains_only_an_end() -> None:
     nodes = [{**STATUS["nodes"][0], "last": {**LAST, "result": "ok", "code": 250}}]
     labels = {"node": "a", "role": "primary", "address": "192.0.2.1"}
     reasons = [
-        Reasons(read_status({**STATUS, "nodes": nodes}), over=over).of("RrdnsNodeDown", labels)
+        Reasons(read_status({**STATUS, "nodes": nodes}), (), over=over).of("RrdnsNodeDown", labels)
         for over in (False, True)
     ]
     assert reasons == ["", "ok: 250"]
@@ -95,7 +95,7 @@ def test_a_check_that_passed_explains_only_an_end() -> None:
 def test_a_pending_node_names_its_check() -> None:
     nodes = [{**STATUS["nodes"][1], "state": "unknown", "pending": ["agent"]}]
     labels = {"node": "b", "role": "primary", "address": "192.0.2.2"}
-    reason = Reasons(read_status({**STATUS, "nodes": nodes})).of("RrdnsNodePending", labels)
+    reason = Reasons(read_status({**STATUS, "nodes": nodes}), ()).of("RrdnsNodePending", labels)
     assert reason == "waiting to pass the agent check"
 
 
@@ -106,5 +106,5 @@ def test_an_agents_drain_explains_an_end() -> None:
     }
     status = {**STATUS, "nodes": [{**STATUS["nodes"][0], "checks": {"agent": agent}}]}
     labels = {"node": "a", "role": "primary", "address": "192.0.2.1"}
-    reason = Reasons(read_status(status), over=True).of("RrdnsNodeDown", labels)
+    reason = Reasons(read_status(status), (), over=True).of("RrdnsNodeDown", labels)
     assert reason == "drained by its agent: kernel update"
