@@ -238,7 +238,9 @@ def test_the_readable_domains_of_a_damaged_list_are_answered_and_can_be_kept(fil
         assert filled.answered() == others
         file.unlink()
         filled.wait_for({})
-        assert filled.control.code("/readyz") == 200
+        # The problem ends when the file is read; the list is published and saved after that.
+        wait_until(filled.control.is_ready, 30, "readiness")
+        wait_until(file.exists, 30, "the saved list")
     with serving(filled.path):
         assert (filled.problems(), filled.answered()) == ({}, others)
 
@@ -313,10 +315,12 @@ def test_domains_that_a_zone_hides_survive_a_replaced_directory(filled):
 
 
 def test_an_older_backup_removes_no_acknowledged_domain(filled):
-    backup = (filled.state / API_LIST).read_bytes()
+    file = filled.state / API_LIST
+    backup = shutil.copy(file, filled.directory / "backup")
     with serving(filled.path):
         assert filled.add("later.test") == 200
-        (filled.state / API_LIST).write_bytes(backup)
+        backup.replace(file)
+        wait_until(lambda: b"later.test" in file.read_bytes(), 30, "the merged list")
     with serving(filled.path):
         assert filled.ask("later.test", "MX")
 
