@@ -294,6 +294,7 @@ def test_a_running_server_writes_lost_state_again(site, accident):
         wait_until((site.state / "dnssec.json").exists, 30, "the list of signed zones")
         accident(site.state)
         wait_until((site.state / "accepted.zip").exists, 30, "the accepted configuration")
+        wait_until((site.state / API_LIST).exists, 30, "the saved list")
     with serving(site.path):
         assert site.answered() == DOMAINS
         assert site.ask("mx1.example.com", "A") == {"192.0.2.2"}

@@ -74,6 +74,7 @@ TIME_LIMITS = (
     "rrdns.server.udp._DRAIN_SECONDS",
     "rrdns.service.checks._FIRST_ROUND_SECONDS",
     "rrdns.service.service._STOP_SECONDS",
+    "rrdns.service.state_watcher._PATIENCE_SECONDS",
     "rrdns.service.web_backend._HEALTH_SECONDS",
 )
 NEW_PROCESS = ("env",)

@@ -11,7 +11,6 @@ from rrdns.store.guard import guard, release
 
 async def test_a_file_that_is_restored_just_before_the_stop_is_read(tmp_path, monkeypatch):
     monkeypatch.setattr(state_watcher, "_INTERVAL_SECONDS", DEADLINE_SECONDS)
-    monkeypatch.setattr(state_watcher, "_PATIENCE_SECONDS", DEADLINE_SECONDS)
     file, contents = tmp_path / "list", []
 
     async def read():
