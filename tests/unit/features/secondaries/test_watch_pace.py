@@ -110,7 +110,7 @@ async def test_a_secondary_that_refuses_queries_gets_one_probe_at_a_time(
     lab: Lab, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     zones, probed = [from_text("example.com"), from_text("wild.example")], []
-    monkeypatch.setattr(module, "_some_own", lambda _: zones)
+    monkeypatch.setattr(module, "_some_unpacked", lambda _: zones)
     lab.is_open, lab.probe = False, probed.append
     await lab.samples_in(60)
     assert probed == zones[:1]
