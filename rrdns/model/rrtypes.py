@@ -107,6 +107,8 @@ RCODE_MNEMONICS: Final = {
     NOTIMP: "NOTIMP", REFUSED: "REFUSED",
     YXDOMAIN: "YXDOMAIN", NOTAUTH: "NOTAUTH", BADVERS: "BADVERS",
 }  # fmt: skip
+# The types whose RDATA ends with the name of a host, and the offset of that name.
+TARGET_OFFSETS: Final = {CNAME: 0, NS: 0, MX: 2, TYPE_NUMBERS["SRV"]: 6}
 
 
 def type_label(number: int) -> str:

@@ -32,9 +32,17 @@ _IN_COMMENT = re.compile(
 _ASTERISK = "\\052"
 
 
-def is_annotation(word: str) -> bool:
+def is_annotation(word: str, rest: str) -> bool:
     """Return whether a token before a record's type is a vendor annotation to skip."""
+    if word == "AZURE":
+        # Anywhere else, the word may be part of a comment such as "# AZURE TXT records".
+        return rest.split(None, 1)[:1] == ["ALIAS"]
     return _ANNOTATION.fullmatch(word) is not None
+
+
+def is_signature(word: str, rest: str) -> bool:
+    """Return whether this is the class and type of a transfer's TSIG, which `dig -y` prints."""
+    return word == "ANY" and rest.split(None, 1)[:1] == ["TSIG"]
 
 
 def is_page(text: str) -> bool:

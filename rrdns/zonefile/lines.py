@@ -92,7 +92,7 @@ def entries(text: str) -> Iterator[Entry]:
     """Yield the entries of a zone file, without empty lines and comments."""
     start, depth, gathered, last_line_at = 0, 0, "", 0
     problem: str | None = None
-    for number, with_ends in _numbered_lines(text):
+    for number, with_ends in numbered_lines(text):
         line = with_ends.strip("\r")
         if len(line) > MAX_ENTRY_CHARACTERS:
             if depth:
@@ -127,7 +127,7 @@ def entries(text: str) -> Iterator[Entry]:
         yield Entry(start, gathered, _UNCLOSED)
 
 
-def _numbered_lines(text: str) -> Iterator[tuple[int, str]]:
+def numbered_lines(text: str) -> Iterator[tuple[int, str]]:
     """Yield the lines of a text lazily, because a list of them would use far more memory."""
     # Some DOS editors write a Ctrl-Z at the end of the file.
     text = text.removesuffix("\x1a")

@@ -5,10 +5,10 @@ opens no files: the content and the loader for `$INCLUDE` are arguments.
 """
 
 import re
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, field
 from itertools import islice
-from typing import Final
+from typing import Final, NamedTuple
 
 from rrdns.model.canonical import canonical_rdata
 from rrdns.model.errors import Problem, Severity
@@ -34,6 +34,7 @@ from rrdns.zonefile.exports import (
     in_comments,
     is_annotation,
     is_page,
+    is_signature,
     meant_owner,
     without_zone,
 )
@@ -82,6 +83,20 @@ class FileRRset:
     file: str = ""
 
 
+class FileRecord(NamedTuple):
+    """One record and its position; `text` is its data as written, without a comment."""
+
+    owner: Name
+    rrtype: int
+    rdata: bytes
+    text: str
+    file: str
+    line: int
+
+
+OnRecord = Callable[[FileRecord], None]
+
+
 @dataclass(frozen=True, slots=True)
 class ZoneText:
     """A parsed zone file; `apex` is the owner of its first SOA, or None.
@@ -116,6 +131,7 @@ def read_zone(
     *,
     default_ttl_seconds: int | None = None,
     include: Include | None = None,
+    on_record: OnRecord | None = None,
 ) -> ZoneText:
     """Parse a zone file; `origin` is None if the zone's name must come from the file.
 
@@ -125,7 +141,8 @@ def read_zone(
     Different TTLs in one RRset cause a warning (RFC 2181, section 5.2). As in BIND, the first TTL
     wins, unless records of another name come in between; then the later TTL wins.
 
-    `$INCLUDE` and `$GENERATE` are allowed only if `include` is given.
+    `$INCLUDE` and `$GENERATE` are allowed only if `include` is given. `on_record` is called with
+    each record in the order of the file, also with duplicates.
 
     Parsing continues after an invalid entry. If the zone exceeds a size limit, the result has an
     error and only the first records.
@@ -134,7 +151,7 @@ def read_zone(
     if why is not None:
         return ZoneText(None, [], [Problem(file, 1, 1, "", why)])
     included = None if include is None else IncludedFiles(include)
-    reader = _Reader(file, origin, default_ttl_seconds, included)
+    reader = _Reader(file, origin, default_ttl_seconds, included, on_record)
     try:
         text = decode(data) if isinstance(data, bytes) else data
     except ValueError as error:
@@ -170,6 +187,7 @@ class _Reader:
         origin: Name | None,
         default_ttl: int | None,
         included: IncludedFiles | None,
+        on_record: OnRecord | None,
     ) -> None:
         self.apex: Name | None = None
         self.sets: dict[tuple[Name, int], _Set] = {}
@@ -188,6 +206,7 @@ class _Reader:
         # an RRset's differing TTLs is used.
         self._last_owner, self._block = ROOT, 0
         self._included = included
+        self._on_record = on_record
 
     def read(self, file_entries: Iterable[Entry]) -> None:
         for entry in file_entries:
@@ -283,8 +302,10 @@ class _Reader:
             elif upper in _CLASSES:
                 if upper not in ("IN", "CLASS1"):
                     raise ValueError(f"the class {word} is not served: only IN is")
-            elif not is_annotation(word):
+            elif not is_annotation(word, text):
                 break
+        if is_signature(word, text) and not _is_like_comment(owner):
+            return None
         # "# A records for mail" is a comment, although it reads like a placeholder.
         if (upper in SPECIAL_TYPES or is_page(f"{word}{text}")) and not _is_like_comment(owner):
             what = (
@@ -316,6 +337,8 @@ class _Reader:
         if rrtype == SOA:
             self.apex = self.apex or owner
         self._add(owner, rrtype, self._ttls.of(ttl, rrtype, rdata), rdata)
+        if self._on_record is not None:
+            self._on_record(FileRecord(owner, rrtype, rdata, text, self._file, self._line))
         return rrtype
 
     def _leave_out(self, owner: Name, kind: str, what: str) -> None:

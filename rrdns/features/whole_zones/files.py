@@ -18,7 +18,7 @@ from rrdns.features.whole_zones.model import HostedZoneFile, KnownFile, LoadCach
 from rrdns.model.errors import Problem, Severity, UnreadableError
 from rrdns.model.names import Name
 from rrdns.zonefile.limits import Include
-from rrdns.zonefile.reader import ZoneText, read_zone
+from rrdns.zonefile.reader import OnRecord, ZoneText, read_zone
 
 # The number of small files that are read ahead.
 _AT_ONCE = 200
@@ -30,11 +30,11 @@ _SETTLED_NS = 1_000_000_000
 _MAX_SUFFIXES = 16
 
 
-def read_zone_file(path: Path, origin: Name | None) -> ZoneText:
+def read_zone_file(path: Path, origin: Name | None, on_record: OnRecord | None = None) -> ZoneText:
     """Read a zone file; raises UnreadableError if it cannot be read at all."""
     try:
         include = _include_below(path.parent, _file_bytes)
-        return read_zone(_file_bytes(path), str(path), origin, include=include)
+        return read_zone(_file_bytes(path), str(path), origin, include=include, on_record=on_record)
     except ValueError as error:
         raise UnreadableError(f"cannot read the zone file {path}: {error}") from None
 

@@ -1,0 +1,102 @@
+"""Finds the lines of an export that are valid, but probably differ from the provider's answers."""
+
+import re
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Final
+
+from rrdns.model.errors import Problem, Severity
+from rrdns.model.names import WILDCARD, Name, is_below, labels, to_text
+from rrdns.model.rrtypes import AAAA, DNAME, NS, SOA, TARGET_OFFSETS, TXT, type_text
+from rrdns.zonefile.lines import numbered_lines
+from rrdns.zonefile.reader import FileRecord
+
+_BEFORE_COMMENT = re.compile(r'(?:"(?:[^"\\]|\\.)*+"|\\.|[^;])*+')
+_SPACE = re.compile(r"(?<!\\)\s")
+# The start of a DKIM or DMARC tag, such as `p=`.
+_TAG = re.compile(r"\s*[a-z]{1,5}=", re.IGNORECASE)
+# 100:: discards all packets (RFC 6666). Cloudflare uses it for proxied names without an origin.
+_DISCARD: Final = b"\1" + bytes(15)
+# The comments of dig and kdig: a transfer's command line or failure, and its final statistics.
+_TRANSFER = re.compile(
+    r";+ (?:<<>> DiG (?!.*\+onesoa).*\b(?i:axfr)\b|AXFR for |communications error|Transfer failed)"
+)
+_STATISTICS = re.compile(r";; (?:XFR size:|Received [0-9]+ B \()")
+
+
+def doubts(
+    apex: Name, records: Sequence[FileRecord], texts: Mapping[str, str]
+) -> Iterator[Problem]:
+    """Yield a warning for each such line; `texts` holds the text of each record's file."""
+    lines = {file: dict(numbered_lines(text)) for file, text in texts.items()}
+    owners = {record.owner for record in records}
+    # Any name below one of these may exist. A wildcard at the apex would excuse every mistake.
+    subtrees = {
+        record.owner.removeprefix(WILDCARD)
+        for record in records
+        if record.owner.startswith(WILDCARD) or record.rrtype in (NS, DNAME)
+    } - {apex}
+    for record in records:
+        line = lines[record.file].get(record.line, "").rstrip()
+        if why := _about_value(record, line) or _missing_dot(record, apex, owners, subtrees):
+            message = f"{to_text(record.owner)} {type_text(record.rrtype)} {why}"
+            yield Problem(record.file, record.line, 1, "", message, Severity.WARNING)
+    if records:
+        yield from _broken_transfer(records, lines[records[-1].file])
+
+
+def _about_value(record: FileRecord, line: str) -> str | None:
+    comment = _BEFORE_COMMENT.sub("", line, count=1)
+    if record.rrtype == AAAA and record.rdata == _DISCARD:
+        return "is 100::, the placeholder of a name proxied by Cloudflare: give it a real address"
+    if "cf-proxied:true" in comment:
+        return (
+            "is proxied by Cloudflare, but rrdns would publish the origin: if that works without"
+            " the proxy, delete the line's comment"
+        )
+    if "AWS routing=" in comment:
+        return (
+            "has a Route 53 routing policy, but rrdns would also serve standby and weight-0 values:"
+            " delete the line, or only its comment if the value should be served"
+        )
+    if record.rrtype == TXT and _is_damaged(record.text, line, comment):
+        return (
+            "is unquoted, so it loses its spaces and ends at the first semicolon: put the value in"
+            " double quotes"
+        )
+    return None
+
+
+def _is_damaged(value: str, line: str, comment: str) -> bool:
+    """Return whether a TXT value has spaces outside quotes, or seems to go on in its comment."""
+    if value.startswith(('"', "\\#")):
+        return False
+    rest = comment.removeprefix(";")
+    is_attached = rest and line.endswith(value + comment)
+    return bool(_SPACE.search(value) or is_attached or (_TAG.match(value) and _TAG.match(rest)))
+
+
+def _missing_dot(
+    record: FileRecord, apex: Name, owners: set[Name], subtrees: set[Name]
+) -> str | None:
+    if record.owner.endswith(apex[:-1] + apex):
+        return "has the zone's name twice: is a dot missing at the end of the name?"
+    if record.rrtype not in TARGET_OFFSETS or (record.owner, record.rrtype) == (apex, NS):
+        return None
+    target = record.rdata[TARGET_OFFSETS[record.rrtype] :].lower()
+    written = record.text.split()[-1].split(".")
+    is_extended = 1 < len(written) < len(labels(target))
+    if not is_extended or target in owners or any(is_below(target, top) for top in subtrees):
+        return None
+    return f"points at {to_text(target)}, which does not exist: is a dot missing at its end?"
+
+
+def _broken_transfer(records: Sequence[FileRecord], lines: Mapping[int, str]) -> Iterator[Problem]:
+    """Report the output of dig that lacks the closing SOA (RFC 5936, section 2.2)."""
+    last = records[-1]
+    if (last.rrtype == SOA and len(records) > 1) or any(map(_STATISTICS.match, lines.values())):
+        return
+    if marks := [number for number, line in lines.items() if _TRANSFER.match(line)]:
+        message = (
+            "the zone transfer broke off before its closing SOA, so records are missing: repeat it"
+        )
+        yield Problem(last.file, max(*marks, last.line), 1, "", message, Severity.WARNING)

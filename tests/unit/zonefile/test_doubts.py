@@ -1,0 +1,80 @@
+"""Tests which lines of providers' exports are doubted, and which are simply read."""
+
+import pytest
+
+from rrdns.model.names import from_text, to_text
+from rrdns.zonefile.doubts import doubts
+from rrdns.zonefile.reader import read_zone
+
+APEX = from_text("example.com.")
+SOA = "@ SOA ns hostmaster 1 2 3 4 5\n"
+DIG = f"; <<>> DiG 9.18 <<>> @ns example.com AXFR\n{SOA}www A 192.0.2.1\n"
+
+
+def read(text):
+    records = []
+    parsed = read_zone(text, "old.txt", APEX, default_ttl_seconds=60, on_record=records.append)
+    assert parsed.problems == []
+    return records
+
+
+def doubted(text):
+    return list(doubts(APEX, read(text), {"old.txt": text}))
+
+
+@pytest.mark.parametrize("line_end", ["\n", "\r\n", "\r"])
+@pytest.mark.parametrize(
+    ("text", "line", "cause"),
+    [
+        ("a TXT x\n A 192.0.2.1 ; cf_tags=cf-proxied:true\n", 2, "a.example.com. A is proxied"),
+        ("a AAAA 100::\n", 1, "placeholder"),
+        ('a TXT "x;y" ; AWS routing="WEIGHTED" weight=0\n', 1, "routing policy"),
+        ("a TXT v=spf1 -all\n", 1, "unquoted"),
+        ("a TXT v=DMARC1;p=reject\n", 1, "unquoted"),
+        ("a TXT k=rsa ; p=AB\n", 1, "unquoted"),
+        ("* A 192.0.2.1\na CNAME b.test\n", 2, "points at b.test.example.com."),
+        ("@ MX 10 mx1.example.com\n", 1, "dot missing"),
+        ("a.example.com A 192.0.2.1\n", 1, "dot missing"),
+        (DIG, 3, "broke off"),
+        (f"{SOA};; communications error to 192.0.2.1#53: end of file\n", 2, "broke off"),
+        (f"{DIG}; Transfer failed.\n", 4, "broke off"),
+    ],
+)
+def test_a_doubt_has_line_and_cause(text, line, cause, line_end):
+    (doubt,) = doubted(text.replace("\n", line_end))
+    assert doubt.line == line
+    assert cause in doubt.message
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        "; a A 192.0.2.1 ; cf_tags=cf-proxied:true",
+        "a A 192.0.2.1 ; cf_tags=cf-proxied:false",
+        'a TXT "v=DMARC1; cf-proxied:true" ; p=reject later',
+        "a TXT token=abc ; for the registrar",
+        r"a TXT v=DMARC1\;\ p=reject",
+        "a CNAME b.c\nb.c A 192.0.2.1",
+        "a CNAME b.c\n*.c A 192.0.2.1",
+        "a CNAME b.c\nc NS ns.test.",
+        "a CNAME gone\nb CNAME long.gone.example.com.",
+        "@ NS ns.provider.test",
+        f"{DIG};; communications error to 192.0.2.1#53: timed out\n{DIG}{SOA}",
+        f"{DIG}{SOA};; XFR size: 3 records\nadded A 192.0.2.2",
+        DIG.replace("AXFR", "AXFR +onesoa"),
+    ],
+)
+def test_an_ordinary_line_is_not_doubted(text):
+    assert doubted(text) == []
+
+
+def test_the_signatures_of_a_transfer_are_skipped():
+    signature = "key. 0 ANY TSIG hmac-sha256. 1790000000 300 32 AAAA 1 NOERROR 0\n"
+    text = DIG + signature + SOA + signature
+    assert ([record.line for record in read(text)], doubted(text)) == ([2, 3, 5], [])
+
+
+@pytest.mark.parametrize("comment", ["# AZURE TXT records", "# AZURE ALIAS"])
+def test_a_comment_with_these_words_stays_a_comment(comment):
+    records = read(f"a A 192.0.2.1\n{comment}\n TXT x\n")
+    assert [to_text(record.owner) for record in records] == ["a.example.com."] * 2
