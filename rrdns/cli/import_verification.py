@@ -4,13 +4,12 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import NamedTuple
 
 from rrdns.config.import_zone import ImportedZone, joined
-from rrdns.config.resolve import Inputs, resolve
+from rrdns.config.resolve import Inputs, ResolveResult, resolve
 from rrdns.config.validation import check
 from rrdns.model.canonical import canonical_rdata
 from rrdns.model.errors import Severity
 from rrdns.model.names import Name, to_text
 from rrdns.model.rrtypes import SOA, type_text
-from rrdns.model.settings import Config
 from rrdns.model.targets import Family
 from rrdns.model.zones import Contents, RRset
 from rrdns.zonefile.rdata import parse_rdata, rdata_text
@@ -26,10 +25,11 @@ class _Answer(NamedTuple):
     rdatas: Mapping[bytes, bytes]
 
 
-def differences(text: str, zones: Sequence[ImportedZone]) -> Iterator[str]:
+def differences(text: str, zones: Sequence[ImportedZone], file: str | None = None) -> Iterator[str]:
     """Yield a line for each error in the YAML `text`, and each RRset that differs from `zones`."""
-    config, errors = _read(text)
-    yield from errors
+    resolved = _read(text, file)
+    yield from (f"error: {each}" for each in resolved.problems if each.severity is Severity.ERROR)
+    config = resolved.config
     if config is None:
         return
     for zone in zones:
@@ -48,13 +48,18 @@ def differences(text: str, zones: Sequence[ImportedZone]) -> Iterator[str]:
                 yield f"differs: {to_text(owner)} {type_text(rrtype)}: {difference}"
 
 
-def _read(text: str) -> tuple[Config | None, list[str]]:
+def strict_warnings(text: str, file: str | None) -> list[str]:
+    """Return the warnings for which `check-config --strict` would refuse the YAML `text`."""
+    resolved = _read(text, file)
+    problems = (*resolved.problems, *resolved.advice)
+    return [str(each) for each in problems if each.severity is Severity.WARNING]
+
+
+def _read(text: str, file: str | None) -> ResolveResult:
     if "\nnodes:" not in text:
         text += _A_NODE
     inputs = Inputs(f"/{_FILE}", "", 0.0, {}, parse_rdata, parse_zone_file, bytes)
-    resolved = resolve(check(_FILE, text), inputs)
-    errors = [each for each in resolved.problems if each.severity is Severity.ERROR]
-    return resolved.config, [f"error: {each}" for each in errors]
+    return resolve(check(file or _FILE, text), inputs)
 
 
 def _difference(rrtype: int, here: _Answer | None, there: _Answer | None) -> str:

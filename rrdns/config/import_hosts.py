@@ -3,12 +3,14 @@
 import re
 from collections.abc import Sequence
 
-from rrdns.config.import_zone import ImportedZone
-from rrdns.model.names import Name
-from rrdns.model.rrtypes import AAAA, MX, A
+from rrdns.config.import_zone import ImportedZone, addresses_in, pointers, types_at
+from rrdns.model.errors import RrdnsError
+from rrdns.model.names import Name, to_text
+from rrdns.model.rrtypes import AAAA, MX, NS, A
 
 # Matches a wire-format name whose first label suggests a mail host, such as mx1 or smtp.
 _LIKE_MX = re.compile(rb".(?:mx|mail|smtp|mta|relay|filter|inbound|spam)[0-9-]*[^a-z]", re.DOTALL)
+_NUMBERED = re.compile(r"mx-?[0-9]*\.")
 
 
 def has_several(zones: Sequence[ImportedZone], host: Name) -> bool:
@@ -61,3 +63,72 @@ def mail_hosts(zones: Sequence[ImportedZone]) -> list[Name]:
     )
     exchanges = dict.fromkeys(exchange for _, exchange in records)
     return [name for name in exchanges if any(zone.may_be_host(name) for zone in zones)]
+
+
+# --- the stricter choice for a move, which may change the hosts' addresses --------------------
+
+
+def hosts_to_move(zones: Sequence[ImportedZone]) -> list[Name]:
+    """Return the MX hosts of the apexes, and the names like mx3 that have no other addresses.
+
+    If the apexes have no MX hosts in these zones, the names like mx1 stand in for them. The MX host
+    of a subdomain may be a list server or a help desk, so it is not taken. Raises RrdnsError if
+    there is no host, or if one is delegated.
+    """
+    apexes, exchanges = {zone.apex for zone in zones}, apex_exchanges(zones)
+    cuts = {owner for owner, rrtype, _ in pointers(zones) if rrtype == NS} - apexes
+    if delegated := sorted(to_text(cut) for cut in cuts if cut in exchanges or _is_numbered(cut)):
+        raise RrdnsError(
+            f"these MX names are already delegated: {', '.join(delegated)}; in the file, replace"
+            " their NS records with the nodes' addresses"
+        )
+    numbered, with_mail = numbered_hosts(zones), mail_hosts(zones)
+    hosts = [name for name in with_mail if name in exchanges] or [
+        name for name in numbered if name[1 + name[0] :] in apexes or name not in with_mail
+    ]
+    if not hosts:
+        raise RrdnsError(
+            "no MX host of the apex, and no name like mx1, has an address in these zones: name the"
+            " hosts of your filtering nodes with --host"
+        )
+    known = {address for host in hosts for address in addresses_in(types_at(zones, host))}
+    more = (name for name in numbered if known.issuperset(addresses_in(types_at(zones, name))))
+    return list(dict.fromkeys((*hosts, *more)))
+
+
+def apex_exchanges(zones: Sequence[ImportedZone]) -> set[Name]:
+    """Return the names in the MX records of the apexes."""
+    apexes = {zone.apex for zone in zones}
+    return {target for owner, rrtype, target in pointers(zones) if rrtype == MX and owner in apexes}
+
+
+def numbered_hosts(zones: Sequence[ImportedZone]) -> list[Name]:
+    """Return the names like mx1 that have addresses."""
+    return sorted(
+        name
+        for zone in zones
+        for name in zone.rrsets
+        if _is_numbered(name) and zone.may_be_host(name)
+    )
+
+
+def other_services(zones: Sequence[ImportedZone], host: Name) -> list[Name]:
+    """Return the names that show that a host serves more than incoming mail.
+
+    These are the host itself if it is an apex, and the owners of the CNAME, SRV and NS records that
+    lead to it. An alias like mx3 is only another MX name, and an apex gets new NS records.
+    """
+    apexes = {zone.apex for zone in zones}
+    users: dict[Name, list[Name]] = {}
+    for owner, rrtype, target in pointers(zones):
+        if rrtype != MX and owner not in apexes:
+            users.setdefault(target, []).append(owner)
+    found, pending = [], users.pop(host, [])
+    while pending:
+        found.append(pending.pop(0))
+        pending += users.pop(found[-1], [])
+    return [*(apexes & {host}), *(name for name in found if not _is_numbered(name))]
+
+
+def _is_numbered(name: Name) -> bool:
+    return _NUMBERED.match(to_text(name)) is not None

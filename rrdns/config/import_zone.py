@@ -13,7 +13,7 @@ from dataclasses import dataclass
 from rrdns.config.hostnames import prefix
 from rrdns.config.scalars import checked_address
 from rrdns.model.names import Name, is_below, prefix_to_text, suffix_offsets, to_text
-from rrdns.model.rrtypes import AAAA, NS, SOA, TYPE_NUMBERS, A, type_text
+from rrdns.model.rrtypes import AAAA, NS, SOA, TARGET_OFFSETS, TYPE_NUMBERS, A, type_text
 from rrdns.model.texts import escaped
 from rrdns.model.zones import RRset
 
@@ -32,7 +32,7 @@ _WORDS = frozenset({"true", "false", "null", "yes", "no", "on", "off", "y", "n"}
 
 @dataclass(frozen=True, slots=True)
 class ImportedZone:
-    """One zone to import: its RRsets by owner, including SOA and NS, and its source."""
+    """One zone to import: its RRsets by owner, and its source."""
 
     apex: Name
     rrsets: Mapping[Name, Types]
@@ -46,9 +46,33 @@ class ImportedZone:
         if any(NS in self.rrsets.get(cut, {}) for cut in cuts):
             return False
         try:
-            return all(map(checked_address, _addresses(types))) and bool(types.keys() & {A, AAAA})
+            return all(map(checked_address, addresses_in(types))) and bool(types.keys() & {A, AAAA})
         except ValueError:
             return False
+
+
+def home_of(zones: Sequence[ImportedZone], name: Name) -> ImportedZone | None:
+    """Return the closest zone that contains a name, if any."""
+    above = (zone for zone in zones if is_below(name, zone.apex))
+    return max(above, key=lambda zone: len(zone.apex), default=None)
+
+
+def types_at(zones: Sequence[ImportedZone], name: Name) -> Types:
+    """Return the RRsets of a name in its closest zone."""
+    home = home_of(zones, name)
+    return {} if home is None else home.rrsets.get(name, {})
+
+
+def pointers(zones: Sequence[ImportedZone]) -> Iterator[tuple[Name, int, Name]]:
+    """Yield the owner, type and target of each CNAME, NS, MX and SRV record."""
+    return (
+        (owner, rrtype, rdata[TARGET_OFFSETS[rrtype] :].lower())
+        for zone in zones
+        for owner, types in zone.rrsets.items()
+        for rrtype, rrset in types.items()
+        if rrtype in TARGET_OFFSETS
+        for rdata in rrset.rdatas
+    )
 
 
 def configuration(
@@ -56,11 +80,53 @@ def configuration(
 ) -> str:
     """Return YAML that serves the zones' records, with health checks for `hosts`.
 
-    Each host must have addresses in one of the zones. Without hosts, the result has no nodes.
+    Each zone must have SOA and NS records, and each host must have addresses in one of the zones.
+    Without hosts, the result has no nodes.
     """
     homes = {host: next(zone for zone in zones if zone.may_be_host(host)) for host in hosts}
-    groups = {host: _addresses(home.rrsets[host]) for host, home in homes.items()}
-    roles, nodes = _nodes(groups) if groups else ({}, {})
+    groups = {host: addresses_in(home.rrsets[host]) for host, home in homes.items()}
+    lines = _opening(zones, _nodes(groups))
+    for zone in zones:
+        own = {host: groups[host] for host, home in homes.items() if home is zone}
+        lines += _zone_lines(zone, _soa(zone), own, _roles(groups.values()))
+        lines += _records_lines(list(_static(zone.apex, zone.rrsets, own, rdata_text)))
+    return "\n".join(lines) + "\n"
+
+
+def moved_configuration(
+    zones: Sequence[ImportedZone],
+    old_hosts: Mapping[Name, tuple[str, ...]],
+    comments: Mapping[Name, Sequence[str]],
+    rdata_text: RdataText,
+) -> str:
+    """Return YAML for the zones after a move, with `comments` in the `records` of each apex.
+
+    The nodes come from the hosts' addresses before the move, because a pool does not show which
+    belong to one machine. Of the SOA, only the serial is written, so that the other fields follow
+    later changes of `nameservers` and `dnssec`.
+    """
+    hosts = [
+        {host: addresses_in(zone.rrsets[host]) for host in old_hosts if zone.may_be_host(host)}
+        for zone in zones
+    ]
+    roles = _roles(group for own in hosts for group in own.values())
+    nodes = {
+        f"server{number}": {
+            role: share
+            for group, role in roles.items()
+            if (share := [address for address in machine if address in group])
+        }
+        for number, machine in enumerate(machines(old_hosts), start=1)
+    }
+    lines = _opening(zones, nodes)
+    for zone, own in zip(zones, hosts, strict=True):
+        lines += _zone_lines(zone, {"serial": _soa(zone)["serial"]}, own, roles)
+        static = _static(zone.apex, zone.rrsets, own, rdata_text)
+        lines += _records_lines([*static, *comments.get(zone.apex, ())])
+    return "\n".join(lines) + "\n"
+
+
+def _opening(zones: Sequence[ImportedZone], nodes: Mapping[str, object]) -> list[str]:
     lines = [f"# From {', '.join(escaped(zone.source) for zone in zones)}."]
     if nodes:
         lines += [
@@ -68,44 +134,39 @@ def configuration(
             "# node is one machine. `rrdns check-config` lists what else to review.",
             "",
             "nodes:",
-            *(f"  {node}: {_flow(addresses)}" for node, addresses in nodes.items()),
+            *(f"  {node}: {flow(addresses)}" for node, addresses in nodes.items()),
         ]
-    lines += ["", "zones:"]
-    for zone in zones:
-        own = {host: groups[host] for host, home in homes.items() if home is zone}
-        lines += _zone_lines(zone, own, roles, rdata_text)
-    return "\n".join(lines) + "\n"
+    return [*lines, "", "zones:"]
 
 
 def _zone_lines(
     zone: ImportedZone,
+    soa: Mapping[str, object],
     hosts: Mapping[Name, tuple[str, ...]],
     roles: Mapping[frozenset[str], str],
-    rdata_text: RdataText,
 ) -> Iterator[str]:
     apex, rrsets = zone.apex, zone.rrsets
-    ns, soa = rrsets[apex][NS], rrsets[apex][SOA]
-    own_ttl = {} if soa.ttl_seconds == ns.ttl_seconds else {"ttl": soa.ttl_seconds}
     yield f"  {_scalar(to_text(apex).removesuffix('.') or '.')}:"
-    yield f"    soa: {_flow({**_soa(soa.rdatas[0]), **own_ttl})}"
-    yield f"    ttl: {ns.ttl_seconds}"
+    yield f"    soa: {flow(soa)}"
+    yield f"    ttl: {rrsets[apex][NS].ttl_seconds}"
     yield "    nameservers:"
     yield from (f"      {line}" for line in _nameservers(apex, rrsets, hosts))
     if hosts:
         yield "    hosts:"
     for host, addresses in hosts.items():
         key = _scalar(prefix_to_text(prefix(host, apex)))
-        yield f"      {key}: {_flow(_host(rrsets[host], addresses, roles))}"
-    static = list(_static(apex, rrsets, hosts, rdata_text))
-    if static:
-        yield "    records:"
-        yield from (f"      {line}" for line in static)
+        yield f"      {key}: {flow(_host(rrsets[host], addresses, roles))}"
+
+
+def _records_lines(entries: Sequence[str]) -> list[str]:
+    return ["    records:", *(f"      {line}" for line in entries)] if entries else []
 
 
 # --- nodes and hosts --------------------------------------------------------------------------
 
 
-def _addresses(types: Types) -> tuple[str, ...]:
+def addresses_in(types: Types) -> tuple[str, ...]:
+    """Return the addresses of a name's A and AAAA records."""
     return tuple(
         str(ipaddress.ip_address(rdata))
         for rrtype in (A, AAAA)
@@ -113,17 +174,20 @@ def _addresses(types: Types) -> tuple[str, ...]:
     )
 
 
-def _nodes(
-    groups: Mapping[Name, tuple[str, ...]],
-) -> tuple[dict[frozenset[str], str], dict[str, dict[str, list[str]]]]:
-    """Return the role of each set of addresses, and the addresses of each node by role."""
+def _roles(groups: Iterable[tuple[str, ...]]) -> dict[frozenset[str], str]:
+    """Return the role of each set of addresses."""
+    return {
+        address_set: _ROLES[number] if number < len(_ROLES) else f"role{number + 1}"
+        for number, address_set in enumerate(dict.fromkeys(map(frozenset, groups)))
+    }
+
+
+def _nodes(groups: Mapping[Name, tuple[str, ...]]) -> dict[str, dict[str, list[str]]]:
+    """Return the addresses of each node by role."""
     distinct: dict[frozenset[str], tuple[str, ...]] = {}
     for group in groups.values():
         distinct.setdefault(frozenset(group), group)
-    roles = {
-        address_set: _ROLES[number] if number < len(_ROLES) else f"role{number + 1}"
-        for number, address_set in enumerate(distinct)
-    }
+    roles = _roles(groups.values())
     nodes: dict[str, dict[str, list[str]]] = {}
     columns = [_by_position(group) for group in distinct.values()]
     disjoint = sum(map(len, distinct)) == len(frozenset().union(*distinct))
@@ -139,7 +203,20 @@ def _nodes(
                 nodes.setdefault(node or f"server{len(nodes) + 1}", {})[roles[address_set]] = (
                     addresses
                 )
-    return roles, nodes
+    return nodes
+
+
+def machines(hosts: Mapping[Name, tuple[str, ...]]) -> list[list[str]]:
+    """Guess the addresses of each machine behind the hosts; no address belongs to two."""
+    guesses = [
+        dict.fromkeys(address for addresses in node.values() for address in addresses)
+        for node in _nodes(hosts).values()
+    ]
+    found: list[list[str]] = []
+    for guess in sorted(guesses, key=len, reverse=True):
+        if new := [address for address in guess if not any(address in each for each in found)]:
+            found.append(new)
+    return found
 
 
 def _by_position(addresses: Sequence[str]) -> list[list[str]]:
@@ -168,7 +245,10 @@ def _host(
 # --- static records ---------------------------------------------------------------------------
 
 
-def _soa(rdata: bytes) -> dict[str, object]:
+def _soa(zone: ImportedZone) -> dict[str, object]:
+    ns, soa = zone.rrsets[zone.apex][NS], zone.rrsets[zone.apex][SOA]
+    own_ttl = {} if soa.ttl_seconds == ns.ttl_seconds else {"ttl": soa.ttl_seconds}
+    rdata = soa.rdatas[0]
     mname, rname = _split_names(rdata)
     numbers = rdata[len(mname) + len(rname) :]
     timers = [int.from_bytes(numbers[at : at + 4], "big") for at in range(0, len(numbers), 4)]
@@ -176,6 +256,7 @@ def _soa(rdata: bytes) -> dict[str, object]:
         "mname": to_text(mname),
         "rname": to_text(rname),
         **dict(zip(_TIMERS, timers, strict=True)),
+        **own_ttl,
     }
 
 
@@ -197,7 +278,7 @@ def _nameservers(apex: Name, zone: Mapping[Name, Types], hosts: Iterable[Name]) 
         # Only a single label can be written relative to the zone: a name with a dot is absolute.
         shown = prefix_to_text(prefix(rdata, apex)) if is_below(rdata, apex) else "."
         shown = to_text(rdata) if "." in shown else shown
-        yield f"{_scalar(shown)}: {_flow(list(_addresses(zone[name]) if here else ()))}"
+        yield f"{_scalar(shown)}: {flow(list(addresses_in(zone[name]) if here else ()))}"
 
 
 def _takes_addresses(
@@ -235,7 +316,7 @@ def _static(
         kept = [rrset for rrtype, rrset in types.items() if (owner, rrtype) not in left_out]
         if kept:
             yield f"{_scalar(prefix_to_text(prefix(owner, apex)))}:"
-            yield from (f"  - {_flow(_record(rrset, rdata_text))}" for rrset in kept)
+            yield from (f"  - {flow(_record(rrset, rdata_text))}" for rrset in kept)
 
 
 def _record(rrset: RRset, rdata_text: RdataText) -> dict[str, object]:
@@ -296,13 +377,12 @@ def _scalar(value: str) -> str:
     return json.dumps(value)
 
 
-def _flow(value: object) -> str:
+def flow(value: object) -> str:
+    """Return a value as YAML on one line."""
     if isinstance(value, Mapping):
-        return (
-            "{" + ", ".join(f"{_scalar(key)}: {_flow(item)}" for key, item in value.items()) + "}"
-        )
+        return "{" + ", ".join(f"{_scalar(key)}: {flow(item)}" for key, item in value.items()) + "}"
     if isinstance(value, str):
         return _scalar(value)
     if isinstance(value, Iterable):
-        return "[" + ", ".join(map(_flow, value)) + "]"
+        return "[" + ", ".join(map(flow, value)) + "]"
     return str(value)

@@ -78,7 +78,8 @@ def test_rrdns_answers_as_the_server_of_the_zone_file(tmp_path: Path) -> None:
     zone = tmp_path / "db.example.com"
     zone.write_text(ZONE)
     imported = rrdns("import-zone", str(zone))
-    assert (imported.returncode, imported.stderr) == (0, "")
+    (note,) = imported.stderr.splitlines()
+    assert (imported.returncode, "--nameserver" in note) == (0, True)
     ours, theirs = free_port(), free_port()
     path = tmp_path / "rrdns.yaml"
     path.write_text(

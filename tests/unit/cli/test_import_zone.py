@@ -21,6 +21,10 @@ ns1 A 198.51.100.53
 mx1 60 A 192.0.2.11
 mx1 60 A 192.0.2.21
 """
+OLD_SERVERS = (
+    "the NS and SOA records still name the old name servers: to replace them, add"
+    " --nameserver NAME=ADDRESS for each machine that will run rrdns\n"
+)
 
 
 @pytest.fixture
@@ -34,7 +38,7 @@ def test_the_configuration_is_on_stdout_and_valid(
     rrdns: Rrdns, zone_file: Path, tmp_path: Path
 ) -> None:
     result = rrdns("import-zone", str(zone_file))
-    assert (result.exit_code, result.stderr) == (0, "")
+    assert (result.exit_code, result.stderr) == (0, OLD_SERVERS)
     made = tmp_path / "made.yaml"
     made.write_text(result.stdout)
     config = load(made).config
@@ -57,6 +61,14 @@ def test_the_zone_is_found_by_its_soa_or_named(rrdns: Rrdns, zone_file: Path) ->
     assert "does not name its zone: specify it, as in --zone example.com" in nameless.stderr
     named = rrdns("import-zone", str(zone_file), "--zone", "example.com").stdout
     assert named.splitlines()[1:] == by_origin.splitlines()[1:]
+
+
+def test_the_right_zone_changes_nothing_in_a_cloudflare_export(rrdns, zone_file):
+    zone_file.write_text(
+        ZONE.replace("$ORIGIN example.com.\n", "").replace("@ SOA", "example.com SOA")
+    )
+    result = rrdns("import-zone", str(zone_file), "--zone", "example.com")
+    assert (result.exit_code, result.stdout) == (0, rrdns("import-zone", str(zone_file)).stdout)
 
 
 def test_hosts_can_be_named(rrdns: Rrdns, zone_file: Path) -> None:
@@ -118,14 +130,14 @@ def test_a_host_without_addresses_and_a_file_that_is_missing(rrdns: Rrdns, zone_
 def test_both_families_of_a_host_keep_their_ttls(rrdns: Rrdns, zone_file: Path) -> None:
     zone_file.write_text(ZONE + "mx1 300 AAAA 2001:db8::11\n")
     result = rrdns("import-zone", str(zone_file))
-    assert (result.exit_code, result.stderr) == (0, "")
+    assert (result.exit_code, result.stderr) == (0, OLD_SERVERS)
     assert "mx1: {role: primary, ttl: 60, ipv6_ttl: 300}" in result.stdout
 
 
 def test_a_soa_keeps_its_own_ttl(rrdns: Rrdns, zone_file: Path) -> None:
     zone_file.write_text(ZONE.replace("@ SOA", "@ 7200 SOA"))
     result = rrdns("import-zone", str(zone_file))
-    assert (result.exit_code, result.stderr) == (0, "")
+    assert (result.exit_code, result.stderr) == (0, OLD_SERVERS)
     assert "minimum: 60, ttl: 7200}" in result.stdout
 
 
@@ -143,7 +155,7 @@ def test_several_zones_become_one_configuration(
     other = tmp_path / "other.zone"
     other.write_text(ZONE.replace("example.com", "example.org"))
     result = rrdns("import-zone", str(zone_file), str(other))
-    assert (result.exit_code, result.stderr) == (0, "")
+    assert (result.exit_code, result.stderr) == (0, OLD_SERVERS)
     assert result.stdout.count("nodes:") == 1
     twice = rrdns("import-zone", str(zone_file), str(zone_file))
     assert (twice.exit_code, "both contain the zone example.com." in twice.stderr) == (1, True)
@@ -157,9 +169,11 @@ def test_a_missing_dot_and_records_of_other_zones_are_reported(
     zone_file.write_text(ZONE + "www.example.com A 192.0.2.80\nns2.other.net. A 203.0.113.53\n")
     result = rrdns("import-zone", str(zone_file))
     assert result.exit_code == 0
-    assert "outside the zone example.com.: ns2.other.net." in result.stderr
-    assert "at the end of these names? www.example.com.example.com." in result.stderr
-    zone_file.write_text(ZONE.replace("example.com.", "example.com"))
+    assert ":11:1: ns2.other.net. A is left out: it is outside of the zone" in result.stderr
+    assert (
+        ":10:1: warning: www.example.com.example.com. A has the zone's name twice" in result.stderr
+    )
+    zone_file.write_text(ZONE.replace("@ SOA", "example.com SOA"))
     result = rrdns("import-zone", str(zone_file), "--zone", "example.com")
     assert result.exit_code == 1
     assert (
@@ -173,7 +187,7 @@ def test_many_equal_warnings_are_one_with_a_count(rrdns: Rrdns, zone_file: Path)
     zone_file.write_text(ZONE + pairs)
     result = rrdns("import-zone", str(zone_file))
     assert result.exit_code == 0
-    line, unchecked = result.stderr.splitlines()
+    line, unchecked, _ = result.stderr.splitlines()
     assert unchecked.endswith(
         "h1.example.com., h2.example.com., h3.example.com. and 96 more; if they are filtering"
         " nodes, name them with --host"
@@ -215,6 +229,7 @@ def test_signatures_are_left_out(rrdns: Rrdns, zone_file: Path) -> None:
     result = rrdns("import-zone", str(zone_file))
     assert result.exit_code == 0
     assert "left out the DNSSEC records" in result.stderr
+    assert "import the old keys, or remove the DS record and wait for its TTL" in result.stderr
     assert "NSEC" not in result.stdout
 
 
@@ -226,7 +241,7 @@ def test_types_that_only_some_servers_have_are_left_out_and_reported(
     result = rrdns("import-zone", str(zone_file))
     assert result.exit_code == 1
     told = "is not a DNS type: replace it with A and AAAA records"
-    assert result.stderr.splitlines() == [
+    assert result.stderr.splitlines()[:2] == [
         f"left out: {zone_file}:10:1: ALIAS at example.com. {told}",
         f"left out: {zone_file}:11:1: WINS at example.com. {told}",
     ]
@@ -238,7 +253,7 @@ def test_names_keep_their_capitals(rrdns: Rrdns, zone_file: Path, tmp_path: Path
     capitals = ZONE.replace("SOA ns1", "SOA Ns1").replace("NS ns1", "NS NS1.Example.com.")
     zone_file.write_text(capitals.replace("MX 10 mx1", "MX 10 MX1") + "Www CNAME Mx1\n")
     result = rrdns("import-zone", str(zone_file))
-    assert (result.exit_code, result.stderr) == (0, "")
+    assert (result.exit_code, result.stderr) == (0, OLD_SERVERS)
     made = tmp_path / "made.yaml"
     made.write_text(result.stdout)
     zone = load(made).config.zones[from_text("example.com.")].contents

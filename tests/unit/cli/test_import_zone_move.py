@@ -1,0 +1,156 @@
+"""Tests `rrdns import-zone --nameserver`: what the result serves, warns about and refuses."""
+
+import json
+import re
+from pathlib import Path
+
+import pytest
+import yaml
+
+from rrdns.config.files.loader import load
+from rrdns.features.init import move_text
+from rrdns.model.names import from_text, to_text
+
+SOA = "@ SOA ns.provider.test. dns.provider.test. 2026010100 1 2 3 4\n@ NS ns.provider.test.\n"
+TOP = f"$ORIGIN example.com.\n$TTL 900\n{SOA}"
+MX = "@ MX 10 mx1\n@ MX 20 mx2\n"
+HOSTS = "mx1 A 192.0.2.1\nmx2 A 192.0.2.2\n"
+ZONE = TOP + MX + HOSTS
+SERVERS = ("ns1.example.com=198.51.100.53", "ns2.example.com=203.0.113.53")
+
+
+@pytest.fixture
+def move(rrdns, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
+    def run(text, *options, servers=SERVERS, exit_code=0):
+        Path("old.txt").write_text(text)
+        words = [f"--nameserver={server}" for server in servers]
+        result = rrdns("import-zone", "old.txt", *words, "-o", "new.yaml", *options)
+        assert result.exit_code == exit_code, result.stderr
+        return result
+
+    return run
+
+
+def written():
+    return yaml.safe_load(Path("new.yaml").read_text())
+
+
+def test_the_result_has_our_servers_and_lists_each_change(move):
+    result = move(ZONE, "--pool", "--json")
+    assert written() == {
+        "nodes": {"server1": {"primary": ["192.0.2.1"]}, "server2": {"primary": ["192.0.2.2"]}},
+        "zones": {
+            "example.com": {
+                "soa": {"serial": 2026010101},
+                "ttl": 3600,
+                "nameservers": {"ns1": ["198.51.100.53"], "ns2": ["203.0.113.53"]},
+                "hosts": {name: {"role": "primary", "ttl": 60} for name in ("mx1", "mx2")},
+                "records": {
+                    "": [
+                        {
+                            "type": "MX",
+                            "ttl": 900,
+                            "values": ["10 mx1.example.com.", "20 mx2.example.com."],
+                        }
+                    ]
+                },
+            }
+        },
+        "peers": {"servers": ["198.51.100.53", "203.0.113.53"]},
+        "monitor_delegation": True,
+    }
+    document = json.loads(result.stdout)
+    assert (document["ok"], document["changed"], document["file"]) == (True, True, "new.yaml")
+    assert len(document["changes"]) == 6
+    assert all(line in result.stderr for line in document["changes"] + document["warnings"])
+
+
+@pytest.mark.parametrize("text", [ZONE, TOP + HOSTS, ZONE + "monitor CNAME grafana.test.\n"])
+@pytest.mark.parametrize("servers", [SERVERS, [each.replace(".com", ".net") for each in SERVERS]])
+def test_the_result_is_strictly_valid_also_with_its_change_lines(move, text, servers):
+    move(text, servers=servers)
+    path = Path("new.yaml")
+    Path("peers.key").write_text("a-secret-that-is-long-enough-for-peers")
+    for version in (path.read_text(), re.sub(r"# (.*)# CHANGE: enable", r"\1", path.read_text())):
+        path.write_text(version)
+        loaded = load(path)
+        assert [
+            each for each in (*loaded.problems, *loaded.advice) if each.severity != "info"
+        ] == []
+    sender = written()["health"]["transaction"]["sender"]
+    records = written()["zones"]["example.com"]["records"][re.split("[@.]", sender)[1]]
+    assert [(each["type"], len(each["values"])) for each in records] == [("MX", 2), ("TXT", 1)]
+
+
+def test_the_warnings_of_strict_name_the_lines_of_the_result(move):
+    result = move(ZONE + '@ TXT "v=spf1 mx -all"\nwww ALIAS a.test.\n', exit_code=1)
+    (warning,) = load(Path("new.yaml")).advice
+    assert str(warning) in result.stderr
+
+
+@pytest.mark.parametrize("start", ["$ORIGIN example.com.\n", ""])
+def test_soa_and_ns_may_be_missing(move, start):
+    move(f"{start}$TTL 60\n{HOSTS}", *([] if start else ["--zone", "example.com"]))
+    hosts = load(Path("new.yaml")).config.hosts()
+    assert [to_text(host.name) for host in hosts] == ["mx1.example.com.", "mx2.example.com."]
+
+
+def test_a_name_server_may_be_in_a_child_zone(move):
+    Path("child.txt").write_text(TOP.replace("example.com", "dns.example.com"))
+    servers = [each.replace("example", "dns.example") for each in SERVERS]
+    move(ZONE + "dns NS ns.provider.test.\n", "child.txt", servers=servers)
+    zones = load(Path("new.yaml")).config.zones.values()
+    assert [zone.contents.soa.mname for zone in zones] == [from_text("ns1.dns.example.com.")] * 2
+
+
+@pytest.mark.parametrize(
+    "line",
+    [
+        "@ CNAME site.test.",
+        "www AZURE ALIAS A /subscriptions/1",
+        "www A 192.0.2.80 ; cf_tags=cf-proxied:true",
+        "www CNAME site.test",
+        "_dmarc TXT v=DMARC1; p=reject",
+        's1._domainkey. TXT "v=DKIM1"',
+    ],
+)
+def test_a_doubt_gives_exit_1_and_a_change_line(move, rrdns, line):
+    result = move(f"{ZONE}{line}\n", "--json", exit_code=1)
+    (difference,) = json.loads(result.stdout)["differences"]
+    assert "old.txt:9:" in difference
+    assert result.stderr.count("old.txt:9:") == 1
+    assert Path("new.yaml").read_text().startswith(f"# CHANGE: {difference}\n")
+    copy = rrdns("import-zone", "old.txt")
+    assert (copy.exit_code, difference in copy.stderr) == (int("ALIAS" in line), True)
+
+
+def test_no_list_is_abridged(move, rrdns):
+    more = "".join(f"a{n} AWS ALIAS A mx1 $self false\nb{n} TXT v=spf1 -all\n" for n in range(9))
+    for result in (move(ZONE + more, exit_code=1), rrdns("import-zone", "old.txt")):
+        assert sorted(map(int, re.findall(r"old.txt:(\d+):", result.stderr))) == [*range(9, 27)]
+
+
+def test_reading_back_finds_an_unintended_difference(move, monkeypatch):
+    real = move_text.configuration
+    monkeypatch.setattr(move_text, "configuration", lambda *args: real(*args).replace("900", "9"))
+    assert "differs: example.com. MX: the TTL is 900" in move(ZONE, exit_code=1).stderr
+
+
+def test_a_refusal_writes_nothing(move):
+    assert "--pool needs --nameserver" in move(ZONE, "--pool", servers=(), exit_code=2).stderr
+    assert "--host" in move(TOP, exit_code=1).stderr
+    assert not Path("new.yaml").exists()
+    Path("new.yaml").write_text("mine")
+    assert "import-zone overwrites nothing" in move(ZONE, exit_code=1).stderr
+    assert written() == "mine"
+
+
+def test_a_plain_copy_names_the_options_that_it_lacks(move, rrdns):
+    failover, servers = move(ZONE, servers=()).stderr.splitlines()
+    assert re.search("no failover: mx1.example.com., mx2.example.com.; .*--pool", failover)
+    assert re.search("old name servers.*--nameserver", servers)
+    assert rrdns("import-zone", "old.txt").stdout == Path("new.yaml").read_text()
+    document = json.loads(rrdns("import-zone", "old.txt", "--json").stdout)
+    assert list(document) == ["ok", "configuration", "differences"]

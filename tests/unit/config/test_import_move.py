@@ -1,0 +1,106 @@
+"""Tests which names a move makes MX hosts, which records it changes, and what it refuses."""
+
+import pytest
+from support.zones.moves import HOSTS, SOA, ZONE, move, name, zone
+
+from rrdns.config.import_zone import machines
+from rrdns.model import rrtypes
+from rrdns.model.errors import RrdnsError
+from rrdns.model.names import labels
+from rrdns.zonefile.rdata import rdata_text
+
+KEY = f"TLSA 3 1 1 {'ab' * 32}\n"
+POOL = {"mx1": [1, 2], "mx2": [1, 2]}
+
+
+def last_bytes(planned):
+    return {
+        labels(host)[0].decode(): [int(address.split(".")[-1]) for address in addresses]
+        for host, addresses in planned.hosts.items()
+    }
+
+
+@pytest.mark.parametrize(
+    ("text", "hosts"),
+    [
+        (ZONE + "lists MX 10 lists\nlists A 192.0.2.7\nmx9 A 192.0.2.9\n", POOL),
+        (ZONE + "smtp A 192.0.2.7\nsmtp A 192.0.2.8\n", POOL),
+        (ZONE + "mx3 A 192.0.2.2\n", POOL | {"mx3": [1, 2]}),
+        (HOSTS + "lists MX 10 mx.lists\nmx.lists A 192.0.2.7\n", POOL),
+        (HOSTS + "@ MX 10 mail.other.test.\n", POOL),
+        (ZONE + "mx3 CNAME mx1\n", POOL),
+        (ZONE + "mx3 CNAME mx1\nimap CNAME mx3\n", POOL | {"mx1": [1]}),
+        (ZONE + "_imaps._tcp SRV 0 0 993 MX2\n", POOL | {"mx2": [2]}),
+        (ZONE + "@ MX 30 @\n@ A 192.0.2.1\n", POOL | {"example": [1]}),
+        (ZONE + f"_25._tcp.mx1 {KEY}_25._tcp.mx2 CNAME _25._tcp.mx1\n", POOL),
+    ],
+)
+def test_a_pool_has_only_the_filtering_nodes(text, hosts):
+    assert last_bytes(move(text, is_pool=True)) == hosts
+
+
+def test_without_a_pool_each_name_keeps_its_addresses():
+    assert last_bytes(move(ZONE)) == {"mx1": [1], "mx2": [2]}
+
+
+def test_nodes_pair_sorted_addresses():
+    text = "mx1 A 192.0.2.100\nmx1 A 192.0.2.9\nmx2 A 192.0.2.10\nmx2 A 192.0.2.101\n"
+    nodes = machines(move(text, is_pool=True).old_addresses())
+    assert nodes == [["192.0.2.9", "192.0.2.10"], ["192.0.2.100", "192.0.2.101"]]
+
+
+def test_no_address_belongs_to_two_nodes():
+    text = "mx1 A 192.0.2.1\nmx2 A 192.0.2.1\nmx2 AAAA 2001:db8::1\n"
+    assert machines(move(text).old_addresses()) == [["192.0.2.1", "2001:db8::1"]]
+
+
+@pytest.mark.parametrize(
+    ("text", "options", "message"),
+    [
+        (SOA + "lists MX 10 lists\nlists A 192.0.2.7\n", {}, "with --host"),
+        (ZONE + "mx4 NS ns1\n", {}, "already delegated: mx4.example.com."),
+        (ZONE, {"servers": {"mx1": ("192.0.2.1",)}}, "mx1.example.com is an MX host"),
+        (ZONE, {"servers": {"ns1": ()}}, "--nameserver ns1.example.com=ADDRESS"),
+        (ZONE + f"_25._tcp.mx1 {KEY}", {"is_pool": True}, "TLSA records .* differ"),
+        (ZONE + f"*._tcp.mx1 {KEY}", {"is_pool": True}, "TLSA records .* differ"),
+        (ZONE + "_25._tcp.mx1 CNAME a.test.\n", {"is_pool": True}, "TLSA records .* differ"),
+    ],
+)
+def test_refusals(text, options, message):
+    with pytest.raises(RrdnsError, match=message):
+        move(text, **options)
+
+
+def test_a_pool_across_zones_needs_named_hosts():
+    other = zone("@ MX 10 mail\nmail A 192.0.2.3\n", "example.org.")
+    with pytest.raises(RrdnsError, match="several zones"):
+        move(ZONE, other, is_pool=True)
+    planned = move(ZONE, other, hosts=["mx1", "mail.example.org."], is_pool=True)
+    assert last_bytes(planned) == {"mx1": [1, 3], "mail": [1, 3]}
+
+
+def test_only_delegations_between_the_files_follow():
+    text = ZONE + "eu NS ns.provider.test.\nshop NS ns.provider.test.\n"
+    parent, child = move(text, zone(SOA, "eu")).new_zones()
+    for each in (parent, child):
+        assert each.rrsets[name("eu")][rrtypes.NS].rdatas == (name("ns1"), name("ns2"))
+    assert parent.rrsets[name("shop")][rrtypes.NS].rdatas == (name("ns.provider.test."),)
+
+
+def test_a_name_server_loses_its_addresses_unless_none_are_given():
+    text = ZONE + "ns1 AAAA 2001:db8::1\nns1 TXT x\nns2 CNAME a.test.\nns3 A 192.0.2.53\n"
+    planned = move(text, servers={"ns1": ("192.0.2.51",), "ns2": ("192.0.2.52",), "ns3": ()})
+    (new,) = planned.new_zones()
+    types = [sorted(map(rrtypes.type_text, new.rrsets[each])) for each in planned.servers]
+    assert types == [["A", "TXT"], ["A"], ["A"]]
+    assert planned.servers[name("ns3")] == ("192.0.2.53",)
+
+
+@pytest.mark.parametrize(
+    ("text", "serial"),
+    [(ZONE, 2026010101), (ZONE.replace("2026010100", "4294967295"), 0), (HOSTS, 1)],
+)
+def test_the_soa_has_the_defaults_and_the_next_serial(text, serial):
+    (new,) = move(text).new_zones()
+    soa = rdata_text(rrtypes.SOA, new.rrsets[new.apex][rrtypes.SOA].rdatas[0])
+    assert soa == f"ns1.example.com. hostmaster.example.com. {serial} 7200 900 1209600 60"

@@ -1,0 +1,51 @@
+"""Tests the changes and warnings that the move of a zone reports."""
+
+import re
+
+import pytest
+from support.zones.moves import ZONE, move
+
+from rrdns.config.import_report import changes, warnings
+from rrdns.zonefile.rdata import rdata_text
+
+
+def test_each_changed_rrset_is_listed():
+    text = ZONE + 'ns1 CNAME a.test.\nkey TXT "v=DKIM1; " "p=AB"\nwww A 192.0.2.80\n'
+    soa, *others = changes(move(text, is_pool=True), rdata_text)
+    assert soa.startswith("example.com. SOA: ns.provider.test. ")
+    assert [line.replace(".example.com.", "") for line in others] == [
+        "example.com. NS: ns.provider.test. (TTL 900) -> ns1, ns2 (TTL 3600)",
+        "mx1 A: 192.0.2.1 (TTL 900) -> 192.0.2.1, 192.0.2.2 (TTL 60)",
+        "mx2 A: 192.0.2.2 (TTL 900) -> 192.0.2.1, 192.0.2.2 (TTL 60)",
+        "ns1 CNAME: a.test. (TTL 900) -> none",
+        "ns1 A: none -> 198.51.100.53 (TTL 3600)",
+        "key TXT: the same text, but split into strings of 255 bytes",
+        "ns2 A: none -> 203.0.113.53 (TTL 3600)",
+    ]
+
+
+def test_a_prepared_zone_gets_only_the_warnings_that_always_apply():
+    pool, ds = warnings(move(ZONE + "ns1 A 198.51.100.53\ncheck MX 10 ns1\n", is_pool=True))
+    assert re.search("IMAP.*certificate", pool)
+    assert "import the old keys, or remove the DS record and wait for its TTL" in ds
+
+
+@pytest.mark.parametrize(
+    ("more", "options", "pattern"),
+    [
+        ("", {}, "no failover: mx1, mx2; add --pool"),
+        ("imap CNAME mx1", {"is_pool": True}, "no failover: mx1$"),
+        ("imap CNAME mx1", {}, "mx1 gains no addresses.*imap; drains"),
+        ("lists MX 10 lists\n A 192.0.2.7\nmx9 A 192.0.2.9", {}, "static.*lists, mx9; .*--host"),
+        ("mx1 AAAA 2001:db8::1", {}, r"a guess.*192.0.2.1 \+ 2001:db8::1$"),
+        ("_25._tcp.mx2 CNAME a.test.", {}, "TLSA records of mx2 stay static"),
+        ("mx1 A 10.0.0.1", {}, "private addresses: 10.0.0.1"),
+        ("ns1 A 192.0.2.9\nntp CNAME ns1", {}, "ns1 loses.*ntp CNAME"),
+        ("ns1 CNAME a.test.", {}, "ns1 loses"),
+        ("shop NS ns2", {}, "would not serve them: shop"),
+        ("", {"servers": {"ns.other.test.": ()}}, "ns.other.test. is in another zone"),
+    ],
+)
+def test_warnings(more, options, pattern):
+    text = "\n".join(warnings(move(ZONE + more, **options))).replace(".example.com.", "")
+    assert re.search(pattern, text, re.MULTILINE), text
