@@ -8,7 +8,7 @@ from typing import NamedTuple
 
 import pytest
 from support.machines.netns import Namespace, namespace
-from support.machines.processes import Background
+from support.machines.processes import Background, background
 from support.machines.programs import missing, require_program
 from support.servers.control import Control
 from support.servers.failover import assert_no_slower_than_defaults
@@ -16,7 +16,7 @@ from support.servers.serving import rrdns
 from support.waiting import wait_until
 from support.wire.asking import Dig
 
-from tools.fences import console, fences
+from tools.fences import commands, console, fences
 
 ROOT = Path(__file__).parents[2]
 PRIMARIES = {"127.0.1.1", "127.0.1.2", "127.0.1.3"}
@@ -135,6 +135,22 @@ def test_the_readme_commands_print_the_documented_output(demo: Demo) -> None:
     demo.inside.run("kill", option, str(demo.nodes[node]))
     wait_until(lambda: _prints(demo, *failover), 60, "the answer without the node")
     wait_until(lambda: _prints(demo, *metric), 60, "the changed metric")
+
+
+def test_the_readme_configuration_is_served_by_its_commands(tmp_path: Path) -> None:
+    if not (ROOT / ".venv/bin/rrdns").exists():
+        missing("`make run` is not set up: run `make setup`")
+    *_, example, shell = fences(ROOT / "README.md")
+    (tmp_path / "my.yaml").write_text(example.text)
+    (tmp_path / ".venv").symlink_to(ROOT / ".venv")
+    check, serve = (["env", "-C", str(tmp_path), *line.split()] for line in commands(shell))
+    with namespace() as inside:
+        assert "valid: 1 zone, 4 hosts, 3 nodes, 1 domain" in inside.run(*check)
+        with background(inside.command(*serve), tmp_path / "log") as server:
+            server.wait_for_output("ready listen=")
+            dig = Dig("127.0.0.1", 5300, inside.command())
+            exchanges = [value.split()[1] for value in dig("customer.test", "MX").values]
+            assert [len(dig.addresses(name)) for name in exchanges] == [3, 3, 3, 3]
 
 
 def test_ctrl_c_ends_the_demo_and_all_of_it(demo: Demo) -> None:

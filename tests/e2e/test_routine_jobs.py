@@ -26,11 +26,13 @@ from support.servers.go_live import (
     DOCS,
     SERVERS,
     SPARE,
+    TTL_SECONDS,
     Installation,
     NameServer,
     block,
     installation,
 )
+from support.servers.mx_zone import LIVE_ZONE, MxZone, delegation, mx_zone
 from support.waiting import until
 
 _, *_SECTIONS = re.split(r"^## ", (DOCS / "operations.md").read_text(), flags=re.MULTILINE)
@@ -183,12 +185,12 @@ async def add_name_server(site: Installation, text: str) -> None:
     """Replace the second server with a new machine, which has no configuration and no state."""
     first, second = site.servers
 
-    async def ssh(_systemctl: str, verb: str, *_units: str) -> None:
-        if verb == "stop":
+    async def ssh(*words: str) -> None:
+        if "stop" in words:
             await second.stop()
             for directory in ("etc/rrdns", "var/lib/private/rrdns"):
                 shutil.rmtree(second.root / directory)
-        else:
+        elif "enable" in words:
             # The servers' files differ in their paths, so the copy is edited.
             assert second.path.read_text() == first.path.read_text()
             second.path.write_text(json.dumps(second.config))
@@ -349,3 +351,118 @@ async def test_no_routine_job_pages(tmp_path: Path) -> None:
         await site.switch_off(*site.addresses("filter2"))
         await until(lambda: all(server.pages for server in site.servers), "a page")
         await site.until(lambda _: site.critical, "a critical status")
+
+
+# --- the jobs whose steps differ if rrdns serves the whole zone -------------------------------
+
+
+def _zone_of(server: NameServer) -> dict:
+    return server.config["zones"]["example.com"]
+
+
+async def _apply(site: Installation, server: NameServer) -> None:
+    await server.reload()
+    await site.settle()
+    assert (await asyncio.to_thread(site.resolver.ask, "customer.test", "MX")).values
+    assert (site.pages, site.critical) == ([], set())
+
+
+async def add_mx_name_to_zone(site: Installation, _text: str) -> None:
+    addresses = [address for node in ALL for address in site.addresses(node)]
+    for server in site.servers:
+        _zone_of(server)["records"]["mx5"] = [
+            {"type": "A", "ttl": 60, "values": [each for each in addresses if ":" not in each]},
+            {"type": "AAAA", "ttl": 60, "values": [each for each in addresses if ":" in each]},
+        ]
+        await _apply(site, server)
+    for server in site.servers:
+        del _zone_of(server)["records"]["mx5"]
+        _zone_of(server)["hosts"]["mx5"] = _zone_of(server)["hosts"]["mx1"]
+        await _apply(site, server)
+
+
+async def _add_spare(site: Installation, edit: Callable[[NameServer], None]) -> None:
+    """Follow steps 2 and 3 of adding a name server; `edit` adds it to `nameservers`."""
+    first, spare = site.servers[0], site.spare
+    spare.config |= {
+        key: deepcopy(first.config[key]) for key in ("nodes", "zones", "profiles", "peers")
+    }
+    spare.write_secret("peers.key", first.path.with_name("peers.key").read_text().strip())
+    for server in (spare, *site.servers):
+        edit(server)
+        server.config["peers"]["servers"].append(SPARE["ns3"])
+    spare.path.write_text(json.dumps(spare.config))
+    await spare.start()
+    for server in site.servers:
+        await _apply(site, server)
+    site.servers.append(spare)
+    await _until_findings(site, {"ns-missing"})
+
+
+async def _retire(site: Installation, server: NameServer) -> None:
+    # An empty cache stands for the end of the TTL.
+    await asyncio.to_thread(site.resolver.flush)
+    await server.power_off()
+    await _until_findings(site, set())
+
+
+async def add_and_remove_server_of_zone(zone: MxZone) -> None:
+    site = zone.site
+
+    def list_third(server: NameServer) -> None:
+        _zone_of(server)["nameservers"]["ns3"] = []
+        server.config["profiles"]["default"]["nameservers"].append("ns3.example.com")
+
+    for server in site.servers:
+        _zone_of(server)["records"]["ns3"] = {"type": "A", "value": SPARE["ns3"]}
+        await _apply(site, server)
+    await _add_spare(site, list_third)
+    await zone.register(delegation(SERVERS | SPARE))
+    await _until_findings(site, set())
+
+    await zone.register(delegation())
+    await _until_findings(site, {"ns-missing"})
+    site.servers.remove(site.spare)
+    for server in site.servers:
+        del _zone_of(server)["nameservers"]["ns3"]
+        server.config["profiles"]["default"]["nameservers"].pop()
+        server.config["peers"]["servers"].pop()
+        await _apply(site, server)
+    await _retire(site, site.spare)
+
+
+async def renumber_server_of_zone(zone: MxZone) -> None:
+    site, old = zone.site, zone.site.servers[1]
+    await _add_spare(site, lambda one: _zone_of(one)["nameservers"]["ns2"].append(SPARE["ns3"]))
+    del old.config["alerts"]
+    await _apply(site, old)
+    await zone.register(delegation(SERVERS | {"ns2": SPARE["ns3"]}))
+    await site.settle()
+    site.servers.remove(old)
+    for server in (*site.servers, old):
+        _zone_of(server)["nameservers"]["ns2"].remove(SERVERS["ns2"])
+        server.config["peers"]["servers"].remove(SERVERS["ns2"])
+        await _apply(site, server)
+    await _retire(site, old)
+
+
+@pytest.mark.slow
+@pytest.mark.timeout(900)
+async def test_no_routine_job_pages_with_the_whole_zone(tmp_path: Path) -> None:
+    require_program("rsync")
+    async with mx_zone(tmp_path, LIVE_ZONE, delegation()) as zone:
+        site = zone.site
+        zone.import_zone(LIVE_ZONE)
+        del site.spare.config["alerts"]
+        for server in site.servers:
+            for host in _zone_of(server)["hosts"].values():
+                host["ttl"] = TTL_SECONDS
+        await zone.start()
+        await site.until_returned(*ALL)
+        for title, job in (JOBS | {"Add an MX name": add_mx_name_to_zone}).items():
+            await job(site, SECTIONS[title])
+            await site.until_returned(*ALL)
+            assert (site.pages, site.critical, site.unhealthy) == ([], set(), set()), title
+        for change in (add_and_remove_server_of_zone, renumber_server_of_zone):
+            await change(zone)
+            assert (site.pages, site.critical, site.unhealthy) == ([], set(), set()), change

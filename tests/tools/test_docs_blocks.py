@@ -63,13 +63,7 @@ def test_a_configuration_loads(block: Fence, tmp_path: Path) -> None:
     assert [one for one in load(path).problems if one.severity is Severity.ERROR] == []
 
 
-@pytest.mark.parametrize(
-    ("page", "addition", "number"),
-    [("README.md", "README.md", 1), ("docs/go-live.md", "docs/certificates.md", 0)],
-)
-def test_an_addition_fits_the_configuration_that_the_reader_has(
-    page: str, addition: str, number: int, tmp_path: Path
-) -> None:
+def test_an_addition_fits_the_configuration_that_the_reader_has(tmp_path: Path) -> None:
     def examples(name: str) -> list[str]:
         return [each.text for each in fences(ROOT / name) if each.language == "yaml"]
 
@@ -77,7 +71,7 @@ def test_an_addition_fits_the_configuration_that_the_reader_has(
         (tmp_path / f"{key}.key").write_text("MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY=\n")
     (tmp_path / "notify.urls").write_text("json://127.0.0.1/\n")
     path = tmp_path / "rrdns.yaml"
-    path.write_text(examples(page)[0] + examples(addition)[number])
+    path.write_text(examples("docs/go-live.md")[0] + examples("docs/certificates.md")[0])
     assert [one for one in load(path).problems if one.severity is Severity.ERROR] == []
 
 

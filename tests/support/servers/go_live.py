@@ -28,7 +28,7 @@ from support.machines.segment import segment
 from support.servers.control import Control
 from support.servers.forking import RRDNS, prelude
 from support.servers.nsd import nsd
-from support.servers.resolvers import UNBOUND, Resolver, resolver
+from support.servers.resolvers import UNBOUND, Resolver, Variant, resolver
 from support.servers.serving import rrdns
 from support.servers.small_internet import HINTS, HOSTER, RESOLVERS, ROOT, SmallInternet
 from support.smtp.filter_node import FilterNode
@@ -80,14 +80,20 @@ def block(page: str, info: str) -> str:
 def _configuration(root: Path) -> dict[str, Any]:
     config = yaml.safe_load(block(GO_LIVE, "yaml"))
     config["nodes"] |= yaml.safe_load(re.search(r"`(filter2: \[.*?)`", GO_LIVE)[1])
+    config["delegated"]["hosts"] = {
+        name: {"ttl": TTL_SECONDS} for name in config["delegated"]["hosts"]
+    }
+    return for_tests(config, root)
+
+
+def for_tests(config: dict[str, Any], root: Path) -> dict[str, Any]:
+    """Give a configuration the paths below `root`, a record of its pages, and short intervals."""
     state = root / "var/lib/private/rrdns"
     config["server"] = {"control": str(root / "control.sock"), "state_directory": str(state)}
     config["alerts"]["command"] = ["/bin/sh", "-c", 'cat >> "$0"', str(root / "pages")]
     config["monitor_delegation"] = {"resolver": RESOLVER, "interval": "1s"}
     config["health"] |= {"interval": "1s", "fast_interval": "200ms"}
     config["health"]["transaction"]["interval"] = "2s"
-    names = config["delegated"]["hosts"]
-    config["delegated"]["hosts"] = {name: {"ttl": TTL_SECONDS} for name in names}
     return config
 
 
@@ -153,11 +159,11 @@ class NameServer:
         self._sockets.close()
         self._descriptors = []
 
-    async def run(self, *words: str) -> str:
-        """Run a command, which must succeed, and return its output."""
+    async def run(self, *words: str, exit_code: int = 0) -> str:
+        """Run a command, which must end with `exit_code`, and return its output."""
         prefix = self.inside.command()
         done = await asyncio.to_thread(rrdns, "-c", str(self.path), *words, prefix=prefix)
-        assert done.returncode == 0, (words, done.stdout, done.stderr)
+        assert done.returncode == exit_code, (words, done.stdout, done.stderr)
         return done.stdout
 
     async def reload(self) -> None:
@@ -195,6 +201,13 @@ class Installation:
     def pages(self) -> list[str]:
         """The summaries of the alerts that any server has sent."""
         return [page for server in {*self.servers, self.spare} for page in server.pages]
+
+    async def start(self) -> None:
+        """Start the name servers."""
+        for server in self.servers:
+            server.open_sockets()
+        for server in self.servers:
+            await server.start()
 
     def addresses(self, node: str) -> list[str]:
         """Return the addresses that the first server's configuration has for a node."""
@@ -290,6 +303,16 @@ async def installation(directory: Path) -> AsyncIterator[Installation]:
     """Start all machines, in namespaces without a route out."""
     glue = "".join(f"{name} A {address}\n" for name, address in SERVERS.items())
     parent = f"{_SOA}@ NS ns.hoster.\n{glue}{block(GO_LIVE, 'zone example.com')}"
+    async with unstarted(directory, _ROOT_ZONE, parent, UNBOUND) as site:
+        await site.start()
+        yield site
+
+
+@asynccontextmanager
+async def unstarted(
+    directory: Path, root: str, hosted: str, variant: Variant
+) -> AsyncIterator[Installation]:
+    """Start all but rrdns; `root` is the root zone, and `hosted` is example.com at its provider."""
     own = {"world": [ROOT[0], HOSTER[0], RESOLVER, *NODE_ADDRESSES]}
     hosts = SERVERS | SPARE
     own |= {name: [address, f"2001:db8::53:{name[-1]}"] for name, address in hosts.items()}
@@ -302,17 +325,13 @@ async def installation(directory: Path) -> AsyncIterator[Installation]:
         for machine in machines.values():
             machine.ip("route add default dev wire")
         world = machines["world"]
-        stack.enter_context(nsd(world, directory / "root", ROOT[:1], {".": _ROOT_ZONE}))
-        stack.enter_context(nsd(world, directory / "parent", HOSTER[:1], {"example.com.": parent}))
+        stack.enter_context(nsd(world, directory / "root", ROOT[:1], {".": root}))
+        stack.enter_context(nsd(world, directory / "parent", HOSTER[:1], {"example.com.": hosted}))
         (directory / "root.hints").write_text(HINTS)
-        cache = stack.enter_context(resolver(UNBOUND, SmallInternet(directory, world, world)))
+        cache = stack.enter_context(resolver(variant, SmallInternet(directory, world, world)))
         servers = [NameServer(machines[name], directory / name, stack) for name in hosts]
         site = Installation(servers, world, cache)
         stack.push_async_callback(site.switch_off)
         site.switch_on(*NODE_ADDRESSES)
-        for server in site.servers:
-            server.open_sockets()
-        for server in site.servers:
-            await server.start()
         stack.callback(asyncio.create_task(site.watch()).cancel)
         yield site

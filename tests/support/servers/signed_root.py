@@ -36,15 +36,22 @@ def signed_root(space: Namespace, directory: Path, top: str, below: str) -> Iter
 
 
 def sign(directory: Path, zone: str, text: str) -> str:
-    """Return a zone signed with a key of its own; its DS is in the file `dsset-ZONE`."""
+    """Return a zone signed with a key of its own; its DS is in the file `dsset-ZONE`.
+
+    A second call for the zone uses the same key.
+    """
     keys = directory / f"keys-{zone}"
-    keys.mkdir()
     keygen, signzone = require_program("dnssec-keygen"), require_program("dnssec-signzone")
     (directory / "zone").write_text(text)
-    for command in (
-        [keygen, "-q", "-K", str(keys), "-a", "ECDSAP256SHA256", "-f", "KSK", zone],
-        [signzone, "-q", "-S", "-z", "-K", str(keys), "-o", zone, "-f", f"{zone}signed", "zone"],
-    ):
+    commands = [
+        [signzone, "-q", "-S", "-z", "-K", str(keys), "-o", zone, "-f", f"{zone}signed", "zone"]
+    ]
+    if not keys.exists():
+        keys.mkdir()
+        commands.insert(
+            0, [keygen, "-q", "-K", str(keys), "-a", "ECDSAP256SHA256", "-f", "KSK", zone]
+        )
+    for command in commands:
         subprocess.run(
             command, cwd=directory, check=True, capture_output=True, timeout=DEADLINE_SECONDS
         )

@@ -1,0 +1,121 @@
+"""The installation of docs/mx-zone.md: that of go-live.md, with a signed parent and a validator."""
+
+import asyncio
+import json
+import os
+import re
+import shlex
+import signal
+from collections.abc import AsyncIterator, Mapping
+from contextlib import asynccontextmanager
+from pathlib import Path
+
+import yaml
+
+from support.servers.go_live import DOCS, SERVERS, Installation, block, for_tests, unstarted
+from support.servers.resolvers import Variant
+from support.servers.serving import rrdns
+from support.servers.signed_root import sign
+from support.servers.small_internet import HOSTER, ROOT
+from support.waiting import until
+from support.wire.asking import Dig
+
+PAGE = (DOCS / "mx-zone.md").read_text()
+_README = yaml.safe_load(block((DOCS.parent / "README.md").read_text(), "yaml"))
+_RECIPE = block((DOCS / "filter-nodes.md").read_text(), "text")
+# The zone at the provider after step 1.
+LIVE_ZONE = f"""\
+$TTL 3600
+@ SOA ns.hoster. dns.hoster. 2026010100 7200 900 1209600 60
+@ NS ns.hoster.
+@ MX 10 mx1
+@ MX 20 mx2
+@ MX 30 mx3
+@ TXT "v=spf1 ip4:192.0.2.0/24 -all"
+@ A 192.0.2.80
+www CNAME @
+_dmarc TXT "v=DMARC1; p=reject"
+mx1 A 192.0.2.11
+mx2 A 192.0.2.21
+mx2 AAAA 2001:db8::21
+mx3 A 192.0.2.31
+mx4 A 192.0.2.31
+{_RECIPE}"""
+TO_PROVIDER = "example.com. NS ns.hoster.\n"
+
+
+def delegation(servers: Mapping[str, str] = SERVERS) -> str:
+    """Return the NS and glue records that lead to rrdns servers, given by label and address."""
+    return "".join(
+        f"example.com. NS {name}.example.com.\n{name}.example.com. A {address}\n"
+        for name, address in servers.items()
+    )
+
+
+def _parent_zone(directory: Path, serial: int, records: str) -> str:
+    customer = "".join(f"customer.test. NS {name}.example.com.\n" for name in SERVERS)
+    text = f"""\
+$TTL 86400
+@ SOA a.rootserver. hostmaster.rootserver. {serial} 7200 900 1209600 60
+@ NS a.rootserver.
+a.rootserver. A {ROOT[0]}
+ns.hoster. A {HOSTER[0]}
+{customer}{records}"""
+    return sign(directory, ".", text)
+
+
+class MxZone:
+    """The operator's actions at the registrar, at the provider and on the name servers."""
+
+    def __init__(self, directory: Path, site: Installation) -> None:
+        self.directory, self.site = directory, site
+        self._serial = 1
+
+    def dig(self, address: str) -> Dig:
+        """Return a client for one server."""
+        return Dig(address, prefix=self.site.resolver.dig.prefix)
+
+    async def register(self, records: str) -> None:
+        """Replace the parent's records for the zone, and wait until it serves them."""
+        self._serial += 1
+        zone = await asyncio.to_thread(_parent_zone, self.directory, self._serial, records)
+        (self.directory / "root/zone0").write_text(zone)
+        os.kill(int((self.directory / "root/nsd.pid").read_text()), signal.SIGHUP)
+        await until(
+            lambda: self.dig(ROOT[0])(".", "SOA").values[0].split()[2] == str(self._serial),
+            "the parent's new zone",
+        )
+
+    def import_zone(self, export: str) -> str:
+        """Follow step 2 for each server's `config`; return the command's messages."""
+        (self.directory / "example.com.zone").write_text(export)
+        _, *words = shlex.split(block(PAGE, "sh operator"))
+        files = ("example.com.zone", "rrdns.yaml")
+        done = rrdns(*(str(self.directory / word) if word in files else word for word in words))
+        assert done.returncode == 0, done.stderr
+        text = (self.directory / "rrdns.yaml").read_text()
+        text = re.sub(r"# (.*)# CHANGE: enable", r"\1", text)
+        text = re.sub(r"server\d(?=: .*?192\.0\.2\.(\d))", r"filter\1", text)
+        text += yaml.safe_dump({key: _README[key] for key in ("profiles", "domains")})
+        for server in (*self.site.servers, self.site.spare):
+            server.config = for_tests(yaml.safe_load(text), server.root)
+        return done.stderr
+
+    async def start(self) -> None:
+        """Follow step 3."""
+        for server in self.site.servers:
+            server.path.write_text(json.dumps(server.config))
+            report = json.loads(await server.run("check-config", "--json"))
+            # Unlike --strict, this ignores that the service's user cannot read a test's files.
+            assert [each for each in report["problems"] if each["severity"] != "info"] == []
+        await self.site.start()
+
+
+@asynccontextmanager
+async def mx_zone(directory: Path, hosted: str, registered: str) -> AsyncIterator[MxZone]:
+    """Start all but rrdns, with a zone at the provider, and its records in the parent."""
+    parent = _parent_zone(directory, 1, registered)
+    options = f'module-config: "validator iterator"\n trust-anchor-file: "{directory}/dsset-."'
+    validating = Variant("unbound", "validating", options=options)
+    async with unstarted(directory, parent, hosted, validating) as site:
+        yield MxZone(directory, site)
