@@ -222,3 +222,13 @@ zones:
     findings = json.loads(done.stdout)["findings"]
     errors = [finding["code"] for finding in findings if finding["severity"] == "error"]
     assert errors == ["ns-unreachable", "mx-unresolved"], done.stdout
+
+
+def test_a_removed_ds_record_blocks_a_move_while_it_is_cached(lab: Lab) -> None:
+    at_provider = "mail.corp NS a.rootserver.\n"
+    with lab.resolver():
+        with lab.parent(f"{at_provider}mail.corp 3600 DS 1 13 2 {'ab' * 32}\n"):
+            dig = Dig(RESOLVER, prefix=lab.inside.command())
+            wait_until(lambda: dig("mail.corp.test", "DS", "+rec", check=False).values, 60, "DS")
+        with lab.parent(at_provider):
+            assert "resolvers still have it in their caches" in lab.run("doctor").stdout

@@ -1,6 +1,6 @@
 """The public DNS data of a zone and of an MX name, as plain values that `queries.py` collects."""
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Set
 from types import MappingProxyType
 from typing import NamedTuple
 
@@ -29,12 +29,18 @@ class Parent(NamedTuple):
     - `ds` has the DS records, or is None if the query for them failed.
     - `is_direct` is false if no parent server replied, so that the data came from the resolver.
     - `own_answers` has the parent's servers that delegate the zone, and yet answer for an MX host.
+    - `cached_ds` has the DS records that only the resolver still returns, while a zone moves to us.
     """
 
     referrals: tuple[Referral, ...]
     ds: tuple[bytes, ...] | None = ()
     is_direct: bool = True
     own_answers: tuple[str, ...] = ()
+    cached_ds: tuple[bytes, ...] = ()
+
+    def delegates_elsewhere(self, ours: Set[Name]) -> bool:
+        """Return whether the parent lists a name server that is not one of `ours`."""
+        return any(each.nameservers - ours for each in self.referrals)
 
 
 class Server(NamedTuple):

@@ -9,6 +9,7 @@ from itertools import product
 
 from rrdns.features.audit.codes import shown
 from rrdns.features.delegation.expected import Expected, expected
+from rrdns.features.delegation.findings import OLD_DS_REMEDY
 from rrdns.features.delegation.model import MONITOR
 from rrdns.features.delegation.queries import check_dns, resolvers_of
 from rrdns.features.delegation.report import (
@@ -62,6 +63,7 @@ class DelegationMonitor(Component):
         self._saver: Saver[frozenset[str]] | None = None
         self._ever_delegated: frozenset[str] = frozenset()
         self._awaited: list[str] = []
+        self._with_wrong_ds: set[str] = set()
         self._has_started = False
         self._task: asyncio.Task[None] | None = None
         self._sha256 = ""
@@ -133,6 +135,7 @@ class DelegationMonitor(Component):
             if self._saver is not None:
                 self._saver.note_change()
         self._awaited = awaited(report, self._ever_delegated)
+        self._with_wrong_ds = {f.subject for f in report.findings if f.code is Code.DS_MISMATCH}
         # Private addresses are right for an internal mail system; only `doctor` warns of them.
         faults = (each for each in report.findings if each.code is not Code.PRIVATE_ADDRESS)
         return report._replace(findings=tuple(f for f in faults if f.subject not in self._awaited))
@@ -210,6 +213,10 @@ class DelegationMonitor(Component):
         if findings:
             count = f"{len(findings)} finding{'' if len(findings) == 1 else 's'}"
             yield Concern(Level.WARNING, f"delegation: {count}; `rrdns doctor` has the remedies")
+        if blocked := [zone for zone in self._awaited if zone in self._with_wrong_ds]:
+            zones = abridged(blocked, _SHOWN_FINDINGS)
+            text = f"do not delegate {zones} yet, because the DS record does not match our keys"
+            yield Concern(Level.WARNING, f"delegation: {text}: {OLD_DS_REMEDY}")
         if self._awaited:
             zones = abridged(self._awaited, _SHOWN_FINDINGS)
             text = f"delegation: not delegated to rrdns yet, so without failover: {zones}"

@@ -159,3 +159,23 @@ def test_a_parent_that_delegates_and_still_answers():
     observed = ObservedZone(PARENT._replace(own_answers=("192.0.2.7",)))
     (finding,) = report_of(judge_zone(ZONE, observed)).findings
     assert (finding.code, "192.0.2.7" in finding.text) == ("mx-wrong-address", True)
+
+
+AT_PROVIDER = Parent((Referral(APEX, frozenset({OTHER})),))
+
+
+@pytest.mark.parametrize("field", ["ds", "cached_ds"])
+@pytest.mark.parametrize("keys", [(), (KEY + b"new",)])
+def test_a_signed_zone_moves_with_its_keys_or_after_the_ds_ttl(field, keys):
+    observed = ObservedZone(AT_PROVIDER._replace(**{field: (DS,)}), (FIRST._replace(dnskeys=keys),))
+    finding = report_of(judge_zone(ZONE._replace(is_signed=bool(keys)), observed)).findings[0]
+    assert finding.code == "ds-mismatch"
+    assert "import the old keys" in finding.remedy
+    assert "wait for its TTL" in finding.remedy
+    assert "rrdns dnssec ds" not in finding.remedy
+
+
+@pytest.mark.parametrize(("parent", "must_wait"), [(AT_PROVIDER, True), (PARENT, False)])
+def test_a_missing_ds_record_may_just_have_been_removed(parent, must_wait):
+    passed = report_of(judge_zone(ZONE, ObservedZone(parent))).passed[-1]
+    assert ("wait for its TTL" in passed.text) is must_wait

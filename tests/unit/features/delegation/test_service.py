@@ -3,6 +3,7 @@
 from contextlib import AsyncExitStack
 from dataclasses import replace
 from types import SimpleNamespace
+from unittest.mock import AsyncMock
 
 from support.waiting import until
 from support.worlds.configurations import load_text
@@ -10,7 +11,7 @@ from support.worlds.views import make_view
 
 from rrdns.features.alerts import messages
 from rrdns.features.delegation import service
-from rrdns.features.delegation.report import Code, Finding, SkippedCheck
+from rrdns.features.delegation.report import Code, Delegation, Finding, SkippedCheck
 
 CONFIGURATION = """\
 nodes: {filter1: 192.0.2.11}
@@ -56,3 +57,18 @@ async def test_only_its_own_skipped_check_keeps_an_alert(tmp_path, monkeypatch):
         assert evaluated(monitor, [alert]).unsure == {alert}
         await until(lambda: state() == "unchecked")
         assert evaluated(monitor, [alert]).unsure == {alert}
+
+
+async def test_a_wrong_ds_record_is_shown_before_the_delegation(tmp_path, monkeypatch):
+    results = [Delegation(LAME.subject, is_ours=False), LAME._replace(code=Code.DS_MISMATCH)]
+    monkeypatch.setattr(service, "check_dns", AsyncMock(return_value=results))
+    monkeypatch.setattr(service, "_BROKEN_SECONDS", 0.01)
+    publisher = SimpleNamespace(config=load_text(tmp_path, CONFIGURATION))
+    monitor = service.DelegationMonitor(publisher, SimpleNamespace(file=lambda _: None))
+    async with AsyncExitStack() as stack:
+        await monitor.start(stack)
+        await until(lambda: service.check_dns.await_count > 2)
+        assert "wait for its TTL" in monitor.status().concerns[0].text
+        assert monitor.status().keys["delegation"]["state"] == "pending"
+        results.pop()
+        await until(lambda: "DS" not in str(monitor.status().concerns))
