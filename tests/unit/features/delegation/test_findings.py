@@ -35,7 +35,7 @@ def summary(results):
         ({"nameservers": frozenset({NS1, OTHER})}, ["error ns-foreign", "warning ns-missing"]),
         ({"glue": {}}, ["error glue"]),
         ({"glue": {NS1: frozenset({"192.0.2.9"})}}, ["error glue"]),
-        ({"glue": {NS1: frozenset({"192.0.2.1"})}}, ["warning glue"]),
+        ({"glue": {NS1: frozenset({"192.0.2.1"})}}, ["warning ns-missing"]),
     ],
 )
 def test_the_referral_is_compared_with_the_zone(changes, results):
