@@ -41,7 +41,9 @@ _HIDDEN = (
     (b"", type_number("CAA")),
     (b"", type_number("SSHFP")),
     (b"\x03_25\x04_tcp", TLSA),
+    (b"\x03_25\x04_tcp", CNAME),
     (b"\x06_dmarc", TXT),
+    (b"\x06_dmarc", CNAME),
 )
 _UNUSED_LABEL = b"\x0errdns-wildcard"
 # Cloudflare answers with such a name if an MX record points to a proxied host. It is in no zone.

@@ -39,3 +39,24 @@ def test_setting_with_less_effect_gets_a_note(tmp_path, everywhere, own, paths):
     path.write_text(TEXT.format(everywhere=everywhere, own=own))
     notes = [(each.path, each.severity) for each in load(path).advice]
     assert notes == [(each, Severity.INFO) for each in paths]
+
+
+TLSA = f"{{type: TLSA, value: 3 1 1 {'ab' * 32}}}"
+
+
+@pytest.mark.parametrize(
+    ("dnssec", "record", "count"),
+    [
+        ("true", f"_25._tcp.mx1: {TLSA}", 1),
+        ("true", f"'*._tcp.mx1': {TLSA}", 1),
+        ("true", "_25._tcp.mx1: {type: CNAME, value: dane.example.net.}", 1),
+        ("true", f"_443._tcp.mx1: {TLSA}", 0),
+        ("true", f"_25._tcp.lists: {TLSA}", 0),
+        ("false", f"_25._tcp.mx1: {TLSA}", 0),
+    ],
+)
+def test_static_tlsa_records_of_a_host_get_a_note(tmp_path, dnssec, record, count):
+    path, text = tmp_path / "rrdns.yaml", TEXT.format(everywhere="", own="")
+    path.write_text(f"{text}    dnssec: {dnssec}\n    records: {{{record}}}\n")
+    notes = [each.severity for each in load(path).advice if "TLSA" in each.message]
+    assert notes == [Severity.INFO] * count

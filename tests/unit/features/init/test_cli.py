@@ -266,6 +266,8 @@ def test_a_failure_writes_no_file(path, words, failing, exit_code, message):
         ("example.com. 60 NS ns1.mx1.example.com.", "the address of ns1.mx1.example.com."),
         (f"mx1.example.com. 60 SSHFP 4 2 {'ab' * 32}", "mx1.example.com. SSHFP"),
         ('_dmarc.mx1.example.com. 60 TXT "v=DMARC1; p=reject"', "_dmarc.mx1.example.com. TXT"),
+        ("_dmarc.mx1.example.com. 60 CNAME a.test.", "_dmarc.mx1.example.com. CNAME"),
+        ("_25._tcp.mx1.example.com. 60 CNAME a.test.", "_25._tcp.mx1.example.com. CNAME"),
     ],
 )
 def test_name_servers_and_other_records_below_an_mx_name_get_a_warning(record, hidden):
