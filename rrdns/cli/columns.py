@@ -23,6 +23,9 @@ def plain_table(*columns: str) -> Table:
 def others_table(servers: Sequence[Mapping[str, Any]]) -> Table:
     """Return the table of peers: one row per difference, and one per peer without differences."""
     table = plain_table("PEER", "STATE", "KIND", "NAME", "OUR ANSWER", "PEER'S ANSWER")
+    for column in table.columns[-2:]:
+        # An answer such as a DKIM key is one word that is wider than the screen.
+        column.no_wrap, column.overflow = False, "fold"
     for server in servers:
         endpoint = str(Endpoint(server["address"], server["port"]))
         state = Text(server["state"], _COLOURS[server["state"]])

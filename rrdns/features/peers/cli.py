@@ -16,6 +16,10 @@ from rrdns.model.errors import RrdnsError
 
 EXIT_DIFFERENT = 1
 EXIT_SILENT = 2
+_SAMPLED = {
+    "domain": "the customers' domains",
+    "zone": "the records under `zones`: there are too many records or differences",
+}
 # Matches HOSTNAME[:PORT] but no IP address: a host name has a letter, and an IPv6 address has more
 # than one colon.
 _NAME = re.compile(r"(?=[^:]*[^\W\d_])([\w.-]+)(?::(\d+))?")
@@ -53,6 +57,8 @@ def compare(path: str, servers: tuple[str, ...], as_json: bool) -> None:
         from rrdns.cli.tables import console, show
 
         show(console(), others_table(comparison["other_servers"]))
+        for kind in comparison.get("sampled", ()):
+            click.echo(f"Compared only a sample of {_SAMPLED[kind]}.")
         for error_text in comparison.get("troubles", ()):
             click.echo(f"this server: {error_text}", err=True)
     states = {server["state"] for server in comparison["other_servers"]}

@@ -25,6 +25,8 @@ def add_routes(routes: Routes, site: Site) -> None:
         except ValueError as error:
             return error_reply(400, error)
         answer: dict[str, object] = {"other_servers": [document(each) for each in peers]}
+        if sampled := {str(kind) for each in peers for kind in each.sampled}:
+            answer["sampled"] = sorted(sampled)
         # Include this server's own faults: they may explain why its answers differ from its peers'.
         if troubles := site.backend.troubles():
             answer["troubles"] = [trouble.text for trouble in troubles]

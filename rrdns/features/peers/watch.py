@@ -13,6 +13,7 @@ from rrdns.features.peers.comparison import (
     Question,
     in_words,
     is_refusal,
+    large_zone_records,
     local_answer,
     peer_answers,
     questions,
@@ -25,6 +26,10 @@ from rrdns.model.snapshot import Snapshot
 
 # A peer counts as not responding after this many failed rounds, so that a restart is tolerated.
 _SILENT_POLLS: Final = 2
+# Large zones are compared in batches, so that a lost peer does not cost a timeout for each RRset.
+_BATCH: Final = 64
+# Each batch repeats the queries of the known differences, so stop at this many.
+_ENOUGH_DIFFERENCES: Final = 100
 
 
 class OpenDifference(NamedTuple):
@@ -92,6 +97,18 @@ class PeerWatch:
         `gone` has extra queries for names that were removed from this server.
         """
         await self._query((*questions(self._snapshot(), random_samples), *gone))
+
+    async def compare_large_zones(self, seconds: float) -> bool:
+        """Compare the own zones that `compare` samples; return whether all RRsets were compared."""
+        pending, until = list(large_zone_records(self._snapshot())), time.monotonic() + seconds
+        while pending and time.monotonic() < until:
+            if self._failures >= _SILENT_POLLS or len(self.opened) >= _ENOUGH_DIFFERENCES:
+                break
+            # A refused zone must stay ahead of its names, for `_without_redundant`.
+            await self._query((*(each.question for each in self.opened), *pending[:_BATCH]))
+            if not self._failures:
+                del pending[:_BATCH]
+        return not pending
 
     async def check_liveness(self) -> None:
         """Check that the peer responds, and recheck only the known differences."""

@@ -72,3 +72,13 @@ def test_a_server_may_be_named(rrdns: Rrdns, stub: ControlStub, monkeypatch: Any
         2,
         "ns3 has no address: Name or service not known\n",
     )
+
+
+def test_long_answers_and_sampling_are_shown(rrdns: Rrdns, stub: ControlStub) -> None:
+    server = _server("differs", "Y" * 700)
+    server["differences"][0]["here"] = "X" * 700
+    stub.replies["GET", "/api/v1/compare?"] = 200, {"other_servers": [server], "sampled": ["zone"]}
+    shown = rrdns("compare").stdout
+    assert shown.count("X") == shown.count("Y") == 700
+    assert "mx1.example.com" in shown
+    assert "only a sample of the records" in shown
