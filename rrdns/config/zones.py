@@ -9,6 +9,7 @@ from typing import Any, Protocol
 from rrdns.config.document import InvalidValue
 from rrdns.config.hostnames import check_hostname, from_key, prefix, to_ascii, value_as_written
 from rrdns.config.hosts import HostMaker
+from rrdns.config.lost_records import FileRRsets
 from rrdns.config.record_values import Apex, presentation
 from rrdns.config.records import RdataParser, RecordReader, Rrsets, refuse_signing
 from rrdns.config.report import Place, Report
@@ -58,6 +59,7 @@ class BuiltContents:
     apex: Apex
     contents: Contents
     places: Mapping[tuple[bytes, int], Place]
+    from_file: FileRRsets | None = None
 
 
 @dataclass(frozen=True)
@@ -85,12 +87,13 @@ class ZoneMaker:
         hosts = self.hosts.hosts((*path, "hosts"), apex, model.hosts)
         servers = self._zone_nameservers(path, apex, model, rrsets)
         self._records(path, apex, model, rrsets)
-        if file is not None:
-            self._file_records(apex, model, file, rrsets)
+        from_file = None if file is None else self._file_records(apex, model, file, rrsets)
         self._tlsa(path, apex, model, hosts, rrsets)
         rrsets.check(hosts)
         soa = self._soa(path, apex, _lasting(model), servers, model.ttl, serial)
-        return BuiltContents(path, apex, Contents(soa, rrsets.sets, hosts), rrsets.places)
+        return BuiltContents(
+            path, apex, Contents(soa, rrsets.sets, hosts), rrsets.places, from_file
+        )
 
     def profile(self, key: str, model: ProfileModel, serial: int) -> BuiltContents:
         """Build the contents of one profile: the records that its domains share."""
@@ -229,7 +232,9 @@ class ZoneMaker:
                 rdatas.append(rdata)
         return rdatas
 
-    def _file_records(self, apex: Name, model: ZoneModel, file: ZoneFile, rrsets: Rrsets) -> None:
+    def _file_records(
+        self, apex: Name, model: ZoneModel, file: ZoneFile, rrsets: Rrsets
+    ) -> FileRRsets:
         found, problems = self.parse_zone_file(file.text, file.shown, apex, model.ttl)
         self.report.problems.extend(problems)
         if not found and not problems:
@@ -255,6 +260,8 @@ class ZoneMaker:
                     self.report.error(place, str(error))
                     continue
                 rrsets.add(owner, item.rrset, place)
+        keys = frozenset((prefix(item.owner, apex), item.rrset.rrtype) for item in found)
+        return FileRRsets(file.shown, keys)
 
     def _soa(
         self,

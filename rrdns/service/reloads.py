@@ -18,6 +18,7 @@ from rrdns.config.files.watch import Watcher
 from rrdns.config.lists.domain_set import CONFIGURATION
 from rrdns.config.lists.outline import Outline
 from rrdns.config.lists.refusals import LossError, Refusal, accept_advice
+from rrdns.config.lost_records import lost_records
 from rrdns.features.whole_zones.model import KnownFile, LoadCache
 from rrdns.model.errors import ConfigError, Problem, RrdnsError, Severity
 from rrdns.model.names import Name
@@ -83,6 +84,9 @@ class Reloads(Component):
         self.cache = without_zones(loaded.cache)
         self._is_undecided = loaded.is_undecided
         self._empty_files = self._accepted_empty_files = loaded.empty_zone_files
+        # What each zone's `file` held before any unaccepted loss, and the warnings of such losses.
+        self._file_rrsets = loaded.file_rrsets
+        self._lost_records: list[str] = []
         self._publisher = publisher
         self._domain_lists = domain_lists
         self._notify_systemd = notify_systemd
@@ -113,14 +117,17 @@ class Reloads(Component):
         self._watcher.set_watching(config.server.watch)
 
     def status(self) -> FeatureStatus:
-        """Name each empty zone file; one that became empty after startup is a warning.
+        """Name each empty zone file; one that was emptied or cut short after startup is a warning.
 
         Nobody sees the output of a reload that a signal or the watcher has started.
         """
         concerns, lists = [], self._domain_lists
-        for file in sorted(self._empty_files):
-            text = f"the zone file {file} has no records"
-            if file in self._accepted_empty_files:
+        texts = {
+            f"the zone file {file} has no records": file in self._accepted_empty_files
+            for file in sorted(self._empty_files)
+        } | dict.fromkeys(self._lost_records, False)
+        for text, is_accepted in texts.items():
+            if is_accepted:
                 concerns.append(Concern(Level.OK, text))
             elif self._refusal is not None:
                 # Only the refusal advises accepting, because it names all that this would apply.
@@ -171,6 +178,7 @@ class Reloads(Component):
             self._refusal = None
             lines = await self._log_changes(before, answered)
             lost = lost_mta_sts_names(before, self._publisher.config)
+            lost += self._note_lost_records(loaded, accept)
             for line in lost:
                 _log.warning("event=config_problem %s", line)
             return ReloadResult(
@@ -184,6 +192,19 @@ class Reloads(Component):
                 ]
                 + lost,
             )
+
+    def _note_lost_records(self, loaded: LoadResult, accept: Accept) -> list[str]:
+        """Return warnings of zone files that were cut short; keep them until they are accepted."""
+        before, after = self._file_rrsets, loaded.file_rrsets
+        lost = lost_records(before, after, loaded.config)
+        # An empty file has its own warning.
+        warnings = [text for apex, text in lost.items() if after[apex].keys]
+        if accept.everything:
+            self._file_rrsets, self._lost_records = after, []
+        else:
+            self._file_rrsets = {**after, **{apex: before[apex] for apex in lost}}
+            self._lost_records = warnings
+        return warnings
 
     def _recall(self, accept: Accept) -> Recall:
         lists = self._domain_lists
