@@ -28,9 +28,10 @@ zones:
       mx3: {role: secondary}
       mx4: {role: secondary}
     # All other records of this zone, in octoDNS format. Names not listed here do not exist.
-    # records:
-    #   "": {type: TXT, value: v=spf1 -all}
-    #   www: {type: A, values: [192.0.2.80]}
+    records:
+      "":                                      # the zone's own mail goes through the nodes too
+        - {type: MX, values: [10 mx1, 20 mx2, 30 mx3, 40 mx4]}   # CHANGE, if it goes elsewhere
+      # www: {type: A, values: [192.0.2.80]}
 
 # The records that all filtered domains share.
 profiles:

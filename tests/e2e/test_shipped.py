@@ -82,7 +82,7 @@ def test_the_shipped_cluster_answers_and_follows_its_nodes(tmp_path: Path) -> No
         everyone = {"mx1": primaries, **others}
         assert _answers(inside) == everyone
         dig = Dig("127.0.0.1", prefix=inside.command())
-        for domain in map(to_text, load(SHIPPED).config.domains):
+        for domain in ("example.com", *map(to_text, load(SHIPPED).config.domains)):
             assert sorted(dig(domain, "MX").values) == [
                 f"{preference} {host}.example.com."
                 for preference, host in zip((10, 20, 30, 40), HOSTS, strict=True)

@@ -137,7 +137,8 @@ def test_single_ones_are_reported_unless_others_may_have_been_left_out() -> None
         ),
         (
             "text.example.com.",
-            "error: text.example.com. has no address in this server's zones: add it under `hosts`",
+            "error: text.example.com. has no address in this server's zones: change this MX record,"
+            " or add the name to `hosts` (for filter nodes), `nameservers` or `records`",
         ),
     ],
 )

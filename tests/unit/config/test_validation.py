@@ -136,3 +136,17 @@ def test_a_single_mapping_counts_as_the_first_item_of_a_list() -> None:
     tree = {"items": {"good": 1, "bad": 2}}
     validation._drop(tree, ("items", 0, "bad"))
     assert tree == {"items": {"good": 1}}
+
+
+@pytest.mark.parametrize(
+    ("written", "example"),
+    [
+        ("hosts: [mx1, mx2]", "`hosts: {mx1: {role: primary}"),
+        ("hosts: mx1", "`hosts: {mx1: {role: primary}"),
+        ("hosts: {mx3: }", "`mx3: {role: primary}`"),
+        ("nameservers: [ns1, ns2]", "`nameservers: {ns1: 192.0.2.53"),
+    ],
+)
+def test_a_short_form_under_zones_gets_an_example(written, example):
+    (problem,) = check("rrdns.yaml", f"zones:\n  example.com:\n    {written}\n").problems
+    assert example in problem.message

@@ -88,7 +88,11 @@ def test_a_name_that_stands_twice_keeps_its_first_profile() -> None:
             "a.test already has the profile default at domains[0].names[0] (line 2): keep one of"
             " the two",
         ),
-        (3, "own.test is already configured as a zone: remove it"),
+        (
+            3,
+            "own.test is already configured as a zone: remove it"
+            "; its MX records belong in that zone's `records` or zone file",
+        ),
     ]
 
 

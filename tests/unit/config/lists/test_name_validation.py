@@ -27,7 +27,8 @@ def test_valid_names_count_and_invalid_ones_are_reported() -> None:
     assert odd.count == 3
     assert odd.first[0].startswith("line 2: ")
     assert odd.first[1:] == [
-        "zone.test is already configured as a zone: remove it",
+        "zone.test is already configured as a zone: remove it"
+        "; its MX records belong in that zone's `records` or zone file",
         "one.test is also listed with the profile default, which takes precedence",
     ]
 
