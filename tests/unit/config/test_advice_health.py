@@ -31,7 +31,9 @@ zones:
         ("", "transaction: {interval: 5m}", ["nodes.one.health.transaction"]),
         ("transaction: {interval: 5m, recipient: null}", "", []),
         ("transaction: {recipient: probe@example.com}", "transaction: {interval: 5m}", []),
-        ("check: banner, transaction: true", "", []),
+        ("check: banner, transaction: true", "", ["health.transaction"]),
+        ("", "check: ehlo, transaction: true", ["nodes.one.health.transaction"]),
+        ("check: rcpt, recipient: a@example.com, transaction: true", "", []),
     ],
 )
 def test_setting_with_less_effect_gets_a_note(tmp_path, everywhere, own, paths):
