@@ -150,3 +150,19 @@ def test_a_single_mapping_counts_as_the_first_item_of_a_list() -> None:
 def test_a_short_form_under_zones_gets_an_example(written, example):
     (problem,) = check("rrdns.yaml", f"zones:\n  example.com:\n    {written}\n").problems
     assert example in problem.message
+
+
+@pytest.mark.parametrize(
+    ("text", "key"),
+    [
+        ("nodes: {f1: '192.0.2.11:2525'}", "port"),
+        ("nodes: {f1: {primary: ['[2001:db8::11]:2525']}}", "port"),
+        ("nodes: {f1: {primary: 192.0.2.11, port: 2525}}", "port"),
+        ("nodes: {f1: {primary: 192.0.2.11, interval: 5s}}", "interval"),
+        ("zones: {a.test: {hosts: {mx: {addresses: '192.0.2.11:2525'}}}}", "port"),
+        ("zones: {a.test: {hosts: {mx: {port: 2525}}}}", "port"),
+    ],
+)
+def test_a_misplaced_health_setting_is_named(text, key):
+    (problem,) = check("rrdns.yaml", text).problems
+    assert f"`health.{key}`" in problem.message
