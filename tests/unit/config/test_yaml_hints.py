@@ -93,4 +93,4 @@ def test_an_item_needs_a_plain_dash_and_a_blank(dash):
 )
 def test_stray_characters_around_an_address_are_reported(written, address):
     (problem,) = check("rrdns.yaml", GOOD.replace("192.0.2.21", written)).problems
-    assert problem.message.endswith(f" is not an IP address: write {address}")
+    assert problem.message.partition(";")[0].endswith(f" is not an IP address: write {address}")
