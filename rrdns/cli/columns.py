@@ -9,6 +9,8 @@ from rich.text import Text
 from rrdns.model.endpoints import Endpoint
 
 _COLOURS = {"same": "green", "differs": "red", "silent": "red"}
+# Unless it is folded, a longer name leaves no room for the answers on an 80-column terminal.
+_LONG_NAME = 30
 
 
 def plain_table(*columns: str) -> Table:
@@ -23,7 +25,9 @@ def plain_table(*columns: str) -> Table:
 def others_table(servers: Sequence[Mapping[str, Any]]) -> Table:
     """Return the table of peers: one row per difference, and one per peer without differences."""
     table = plain_table("PEER", "STATE", "KIND", "NAME", "OUR ANSWER", "PEER'S ANSWER")
-    for column in table.columns[-2:]:
+    names = (each["name"] for server in servers for each in server["differences"])
+    folded = 3 if any(len(name) > _LONG_NAME for name in names) else 2
+    for column in table.columns[-folded:]:
         # An answer such as a DKIM key is one word that is wider than the screen.
         column.no_wrap, column.overflow = False, "fold"
     for server in servers:

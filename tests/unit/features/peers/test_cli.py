@@ -82,3 +82,11 @@ def test_long_answers_and_sampling_are_shown(rrdns: Rrdns, stub: ControlStub) ->
     assert shown.count("X") == shown.count("Y") == 700
     assert "mx1.example.com" in shown
     assert "only a sample of the records" in shown
+
+
+def test_a_long_name_leaves_room_for_the_answers(rrdns, stub, monkeypatch) -> None:
+    monkeypatch.setattr("rrdns.cli.tables.PIPE_COLUMNS", 80)
+    server = _server("differs", "192.0.2.12")
+    server["differences"][0]["name"] = "selector1._domainkey.newsletter.mail.example.com"
+    stub.replies["GET", "/api/v1/compare?"] = 200, {"other_servers": [server]}
+    assert "192.0.2.12" in rrdns("compare").stdout
