@@ -5,7 +5,6 @@ import shutil
 import subprocess
 import sysconfig
 from functools import cache
-from importlib.util import find_spec
 from pathlib import Path
 from typing import NoReturn
 
@@ -145,12 +144,6 @@ def require_compiler() -> str:
     if not Path(sysconfig.get_path("include"), "Python.h").exists():
         missing("Python.h is not installed here: apt-get install libc6-dev python3-dev")
     return compiler
-
-
-def require_extension(module: str) -> None:
-    """Skip the test (fail it under CI) if a C extension is not built."""
-    if find_spec(module) is None:
-        missing(f"{module} is not built: it needs gcc, libc6-dev and python3-dev")
 
 
 def is_ci() -> bool:
