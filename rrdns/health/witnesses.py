@@ -8,6 +8,9 @@ One witness is enough against a node that has changed. A node that has always fa
 if there are more witnesses than other nodes that have always failed too.
 
 A comparison sends no probe. It waits for the other nodes' own checks, which may be run early.
+
+A *subject* is the postmaster, the control message, or a sample that the node has never rejected.
+Such a sample is a subject only if the node accepts all samples, or is new.
 """
 
 from dataclasses import replace
@@ -85,7 +88,14 @@ def _finding(
     """Return whether the failure of a subject is the suspect's own, or else the group to wait for.
 
     The target's own address family goes first, because block lists, SPF and reverse DNS judge the
-    name server's IPv4 and IPv6 addresses separately.
+    name server's IPv4 and IPv6 addresses separately. These are counts of other nodes in one family:
+
+    - `against`: the witnesses. If the suspect is out, they are all nodes that have ever passed.
+    - `alike`: those that have always failed, except new ones. None counts if the suspect has
+      changed, which means that it has passed this subject before (`by_memory`).
+    - `unchecked`: the reachable ones that have no result yet.
+
+    A failure *stands* if it has already been held against the suspect.
     """
     result, is_sample = suspicion.result, bool(suspicion.failure.missed)
     stands = is_out_for(subject, state)
