@@ -161,7 +161,8 @@ def _parser() -> argparse.ArgumentParser:
         help="the scenarios to run; default: all. With --resume: those to run again",
     )
     add_baseline(parser)
-    add("--timeout", type=float, default=480.0, help="seconds after which a scenario is aborted")
+    # The default allows for `fleet` with a baseline, even if no failover ends.
+    add("--timeout", type=float, default=1500.0, help="seconds after which a scenario is aborted")
     add(
         "--results",
         type=Path,

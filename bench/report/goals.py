@@ -14,6 +14,7 @@ class Goal:
 
     `figure` is a section's key, a dot, and the figure's name in that section. `label` is always
     printed next to the section's title. Values are printed with `digits` decimals and `unit`.
+    With `is_floor`, the limit is an earlier result, which only guards against regressions.
     """
 
     label: str
@@ -22,6 +23,7 @@ class Goal:
     unit: str = ""
     digits: int = 2
     at_least: bool = False
+    is_floor: bool = False
 
     def shown(self, value: float) -> str:
         """Format a value with its unit; add decimals if it would round to the limit."""
@@ -48,6 +50,7 @@ class Verdict(enum.Enum):
     MET = "met"
     ON_A_PAR = "on a par"
     MISSED = "missed"
+    FLOOR_HELD = "floor held"
 
 
 @dataclass(frozen=True, slots=True)
@@ -63,7 +66,7 @@ class Outcome:
     def verdict(self) -> Verdict:
         """On a par means that the median misses the limit, but the better quartile meets it."""
         if self.goal.is_met(self.value):
-            return Verdict.MET
+            return Verdict.FLOOR_HELD if self.goal.is_floor else Verdict.MET
         if any(map(self.goal.is_met, self.spread or ())):
             return Verdict.ON_A_PAR
         return Verdict.MISSED
@@ -87,7 +90,7 @@ def _cpu(key: str, server: str, limit: float) -> Goal:
 
 def _removed(server: str, count: int) -> Goal:
     label = f"broken nodes removed by {server}"
-    return Goal(label, f"filters.broken/{server}", count, digits=0, at_least=True)
+    return Goal(label, f"filters.broken/{server}", count, digits=0, at_least=True, is_floor=True)
 
 
 def _failover(rival: str) -> Goal:
@@ -100,7 +103,7 @@ GOALS: Sequence[Goal] = (
     _removed("rrdns", 12),
     _removed("rrdns + samples", 27),
     _removed("rrdns + samples + agent", 31),
-    Goal("working nodes that any rrdns removed", "filters.wrongly", 1, digits=0),
+    Goal("working nodes that any rrdns removed", "filters.wrongly", 1, digits=0, is_floor=True),
     Goal("setups that could not be counted", "filters.excluded", 0, digits=0),
     *map(_failover, ("gdnsd", "gdnsd, 2 s", "PowerDNS", "PowerDNS, 1 s")),
     Goal("kinds of failure that rrdns missed", "failover.missed", 0, digits=0),

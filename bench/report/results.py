@@ -129,6 +129,7 @@ def markdown(report: Report, *, charted: bool) -> list[str]:
         ("Goals missed", _missed(by_verdict[Verdict.MISSED])),
         ("Goals on a par", _on_a_par(by_verdict[Verdict.ON_A_PAR])),
         ("Goals met", _met(by_verdict[Verdict.MET])),
+        ("Floors against regressions", _floors(by_verdict[Verdict.FLOOR_HELD])),
         *((section.title, section.lines) for section in report.sections),
     ]
     lines = ["# Benchmark results"]
@@ -153,12 +154,15 @@ def _conditions(report: Report, by_verdict: dict[Verdict, list[Outcome]]) -> lis
         " samples. [README.md](README.md#method) describes the method.",
         "`rrdns` uses the native executor (the C extension), `rrdns-python` the Python executor."
         " `echo` only receives and sends packets; a server can appear cheaper through noise.",
+        "Where servers are compared by CPU per query, startup time or memory, the health checks of"
+        " rrdns (`check: none`) and gdnsd are off.",
         *report.remarks,
     ]
     if report.left_out:
         items.append(f"Not installed, so not measured: {', '.join(map(display, report.left_out))}.")
-    if any(by_verdict.values()):
-        counts = ", ".join(f"{len(own)} {kind.value}" for kind, own in by_verdict.items())
+    goals = {kind: own for kind, own in by_verdict.items() if kind is not Verdict.FLOOR_HELD}
+    if any(goals.values()):
+        counts = ", ".join(f"{len(own)} {kind.value}" for kind, own in goals.items())
         items.append(f"Goals: {counts}.")
     return [f"- {item}" for item in items]
 
@@ -203,6 +207,16 @@ def _met(met: Sequence[Outcome]) -> list[str]:
     return _goal_table(met) if met else []
 
 
-def _goal_table(judged: Sequence[Outcome]) -> list[str]:
+def _floors(held: Sequence[Outcome]) -> list[str]:
+    if not held:
+        return []
+    return [
+        "These limits are earlier results of rrdns, so they do not count as goals met.",
+        "",
+        *_goal_table(held, "floor"),
+    ]
+
+
+def _goal_table(judged: Sequence[Outcome], head: str = "goal") -> list[str]:
     rows = [(_link(one.section), one.goal.label, one.goal.bound, _measured(one)) for one in judged]
-    return markdown_table(("section", "goal", "limit", "measured (spread)"), rows, 2)
+    return markdown_table(("section", head, "limit", "measured (spread)"), rows, 2)

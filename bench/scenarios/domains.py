@@ -21,6 +21,10 @@ DOMAINS = 50_000  # with twice as many, the other servers can take four minutes 
 _SUBJECTS = (NATIVE, PYTHON)
 _OURS = (*_SUBJECTS, BASELINE)
 _MEGABYTE = 1e6
+CHECKS_OFF = (
+    "The health checks of rrdns (`check: none`) and gdnsd are off. rrdns needs more memory when it"
+    " checks addresses."
+)
 
 
 def many_domains(options: Options) -> list[Section]:
@@ -45,17 +49,17 @@ def many_domains(options: Options) -> list[Section]:
             cost,
             lines=[*cost.lines, "", *lines],
             figures={**cost.figures, **beside_the_best(starts, sizes)},
-            headlines=[footprint_headline(f"{count:,} domains", starts, sizes)],
+            headlines=[footprint_headline(f"{count:,} domains", starts, sizes, CHECKS_OFF)],
         )
     ]
 
 
 def footprint_headline(
-    what: str, starts: Mapping[str, float], sizes: Mapping[str, float]
+    what: str, starts: Mapping[str, float], sizes: Mapping[str, float], note: str = ""
 ) -> Headline:
     """Return the summary's row of startup seconds and megabytes, which are given by server."""
     cells = {display(name): f"{starts[name]:.1f} s, {sizes[name]:.0f} MB" for name in starts}
-    return Headline(f"Startup time and memory with {what}", cells)
+    return Headline(f"Startup time and memory with {what}", cells, note)
 
 
 def footprint(
@@ -70,7 +74,7 @@ def footprint(
     how = "timed once" if count == 1 else f"the median of {count} starts"
     return [
         f"Startup is {how}, from launch to the first answer. Proportional memory counts a shared"
-        " page once; resident memory counts it for each process.",
+        " page once; resident memory counts it for each process. rrdns runs with `check: none`.",
         "",
         *markdown_table(("server", "startup, s", "proportional memory, MB", "resident, MB"), rows),
     ]

@@ -3,7 +3,8 @@
 import ipaddress
 import math
 import time
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
+from statistics import median
 from typing import NamedTuple
 
 import dns.exception
@@ -13,12 +14,14 @@ import dns.query
 from bench.loads.smtp import serving
 from bench.measure.cpu import cpu_seconds
 from bench.measure.options import Options
+from bench.measure.rounds import in_turn
 from bench.measure.running import Running, free_port, started
-from bench.report.tables import Section, markdown_table
+from bench.report.tables import Section, markdown_table, with_spread
 from bench.servers.rrdns import NATIVE, variant
 from bench.servers.world import Server
 
 _NODES = 300
+_ROUNDS = 5  # the fewest that have a spread
 _FIRST = ipaddress.IPv4Address("127.16.0.1")
 _SETTLE_SECONDS = 10  # the first checks of all nodes come at once
 _WINDOW_SECONDS = 27  # the mean interval of the transaction check
@@ -28,7 +31,7 @@ _TRANSACTION = "sender: rrdns@monitor.test, recipient: probe@check.test, samples
 
 
 class Run(NamedTuple):
-    """One server's share of a core in each phase, and its failover time; infinite if unfinished."""
+    """One round's share of a core in each phase, and its failover time; infinite if unfinished."""
 
     healthy: float
     during: float
@@ -51,7 +54,10 @@ def all_but_one_fail(options: Options) -> list[Section]:
     server = variant(NATIVE, options.executor, answers=False, health=health, nodes=nodes)
     # The builds run in turn: on one core, each would delay the other's checks.
     servers = options.chosen([server]) or [server]
-    return [section(count, {one.name: _run(options, one, port, survivor) for one in servers})]
+    runs: dict[str, list[Run]] = {one.name: [] for one in servers}
+    for one in in_turn(servers, options.size(_ROUNDS, 1)):
+        runs[one.name].append(_run(options, one, port, survivor))
+    return [section(count, runs)]
 
 
 def _run(options: Options, server: Server, port: int, survivor: str) -> Run:
@@ -93,28 +99,43 @@ def _answer(port: int) -> set[str]:
     return {rdata.to_text() for rrset in reply.answer for rdata in rrset}
 
 
-def section(count: int, runs: Mapping[str, Run]) -> Section:
-    """Return the report on the runs, which are keyed by server; the figures are those of rrdns."""
-    heads = ("server", "healthy", "during the failover", "once all are out", "failover time")
+def section(count: int, runs: Mapping[str, Sequence[Run]]) -> Section:
+    """Return the report on each server's rounds; the figures are the medians of rrdns."""
+    heads = ("server", "healthy", "during the failover", "once all are out", "failover time, s")
     lines = [
         "rrdns sends both test messages to the simulated nodes of one host. Then all nodes but one"
         " begin to reject the control message. The failover ends when DNS returns only that node."
         " The percentages are the share of one core that all processes of rrdns use, followed by"
-        " the ratio to healthy nodes.",
+        " the ratio to healthy nodes in the same round."
+        f" Medians of {len(runs[NATIVE])} rounds, each with a newly started server.",
         "",
-        *markdown_table(heads, ([name, *_cells(run)] for name, run in runs.items())),
+        *markdown_table(heads, ([name, *_cells(own)] for name, own in runs.items())),
     ]
-    ours = runs[NATIVE]
-    figures = {
-        "during": ours.during / ours.healthy,
-        "after": math.inf if math.isinf(ours.failover_seconds) else ours.after / ours.healthy,
-        "seconds": ours.failover_seconds,
+    title = f"Failover of all but one of {count} nodes"
+    return Section("fleet", title, lines).with_samples(_samples(runs[NATIVE]))
+
+
+def _unfinished(runs: Sequence[Run]) -> int:
+    return sum(math.isinf(run.failover_seconds) for run in runs)
+
+
+def _samples(runs: Sequence[Run]) -> dict[str, list[float]]:
+    during = [run.during / run.healthy for run in runs]
+    if _unfinished(runs):
+        # A failover that does not end is a fault and not noise, so no median may hide it.
+        return {"during": during, "after": [math.inf], "seconds": [math.inf]}
+    return {
+        "during": during,
+        "after": [run.after / run.healthy for run in runs],
+        "seconds": [run.failover_seconds for run in runs],
     }
-    return Section("fleet", f"Failover of all but one of {count} nodes", lines, figures)
 
 
-def _cells(run: Run) -> list[str]:
-    during, after = (f"{core:.1%} ({core / run.healthy:.2f})" for core in (run.during, run.after))
-    if math.isinf(run.failover_seconds):
-        return [f"{run.healthy:.1%}", during, "-", f"not within {_PATIENCE_SECONDS} s"]
-    return [f"{run.healthy:.1%}", during, after, f"{run.failover_seconds:.1f} s"]
+def _cells(runs: Sequence[Run]) -> list[str]:
+    samples = _samples(runs)
+    healthy = f"{median(run.healthy for run in runs):.1%}"
+    during = f"{median(run.during for run in runs):.1%}, {with_spread(samples['during'])}"
+    if count := _unfinished(runs):
+        return [healthy, during, "-", f"over {_PATIENCE_SECONDS} in {count} of {len(runs)} rounds"]
+    after = f"{median(run.after for run in runs):.1%}, {with_spread(samples['after'])}"
+    return [healthy, during, after, with_spread(samples["seconds"], 1)]

@@ -19,7 +19,7 @@ from bench.measure.running import (
     workplace,
 )
 from bench.report.tables import Section, compared
-from bench.scenarios.domains import footprint, footprint_headline
+from bench.scenarios.domains import CHECKS_OFF, footprint, footprint_headline
 from bench.servers.knot import KNOT
 from bench.servers.nsd import NSD
 from bench.servers.rrdns import NATIVE, variant
@@ -59,7 +59,7 @@ def _beside_others(options: Options, names: Sequence[str], zones: Path) -> list[
     method = "UDP queries for random names at full load. Each zone has a file with 12 records."
     cost = compared("whole", f"{count:,} hosted zones", rounds, (NATIVE,), method)
     medians = {name: median(seconds) for name, seconds in starts.items()}
-    headline = footprint_headline(f"{count:,} hosted zones", medians, sizes)
+    headline = footprint_headline(f"{count:,} hosted zones", medians, sizes, CHECKS_OFF)
     section = replace(cost, lines=[*cost.lines, "", *lines], headlines=[headline])
     memory = {name: [megabytes] for name, megabytes in sizes.items()}
     return [section.with_samples(beside("start", starts) | beside("memory", memory))]

@@ -2,6 +2,7 @@
 
 import math
 import smtplib
+from types import SimpleNamespace
 
 from support.machines.programs import require_program
 from support.waiting import wait_until
@@ -10,6 +11,7 @@ from bench.loads.smtp import serving
 from bench.measure.building import build
 from bench.measure.running import free_port
 from bench.report.goals import outcomes
+from bench.scenarios import fleet
 from bench.scenarios.fleet import Run, section
 from rrdns.smtp.samples import NONCE_BYTES, build_message
 
@@ -38,12 +40,25 @@ def verdicts(report):
 
 
 def test_the_goals_judge_the_current_build():
-    report = section(300, {"rrdns": Run(0.1, 0.15, 0.3, 33.0), "baseline": Run(0.1, 1, 0.1, 70.0)})
-    assert "| rrdns | 10.0% | 15.0% (1.50) | 30.0% (3.00) | 33.0 s |" in report.lines
+    runs = {"rrdns": [Run(0.1, 0.15, 0.3, 33.0)], "baseline": [Run(0.1, 1, 0.1, 70.0)]}
+    report = section(300, runs)
+    assert "| rrdns | 10.0% | 15.0%, 1.50 | 30.0%, 3.00 | 33.0 |" in report.lines
     assert verdicts(report) == ["met", "missed", "met"]
 
 
-def test_an_unfinished_failover_has_no_cost_once_all_are_out():
-    report = section(300, {"rrdns": Run(0.1, 0.1, 0.1, math.inf)})
-    assert report.lines[-1].endswith("| - | not within 75 s |")
+def test_the_median_of_five_rounds_decides(monkeypatch):
+    runs = (Run(0.1, during, 0.1, 13.0) for during in (0.9, 0.16, 0.18, 0.17, 0.21))
+    monkeypatch.setattr(fleet, "_run", lambda *_: next(runs))
+    options = SimpleNamespace(
+        quick=False, executor="python", chosen=list, size=lambda whole, _quick: whole
+    )
+    (report,) = fleet.all_but_one_fail(options)
+    assert "| 18.0%, 1.80 (1.70 to 2.10) |" in report.lines[-1]
+    assert verdicts(report) == ["met", "met", "met"]
+
+
+def test_the_median_does_not_hide_an_unfinished_failover():
+    runs = [Run(0.1, 0.1, 0.1, seconds) for seconds in (13, 13, math.inf, 13, 13)]
+    report = section(300, {"rrdns": runs})
+    assert report.lines[-1].endswith("| - | over 75 in 1 of 5 rounds |")
     assert verdicts(report) == ["met", "missed", "missed"]

@@ -102,6 +102,20 @@ def test_the_report_opens_with_the_summary_and_lists_each_goal_under_its_verdict
     assert "fastest other server | at most 1.00 | 0.50 |" in parts["Goals met"]
 
 
+def test_a_floor_is_never_a_goal_met_but_can_be_missed() -> None:
+    figures = {"broken/rrdns": 36, "wrongly": 0, "broken/rrdns + samples": 0}
+    parts = _parts(_report(replace(FILTERS, figures=figures)))
+    assert "Goals: 0 met, 0 on a par, 1 missed." in parts["Conditions"]
+    assert parts["Floors against regressions"].count("[Filters]") == 2
+    assert "rrdns + samples: **0**" in parts["Goals missed"]
+
+
+def test_the_report_says_that_cpu_is_compared_without_health_checks() -> None:
+    parts = _parts(_report(MIX))
+    assert "`check: none`" in parts["Summary"]
+    assert "`check: none`" in parts["Conditions"]
+
+
 def test_a_missed_goal_shows_its_explanation_or_that_it_has_none() -> None:
     cpu, memory = _parts(_report(*OTHERS))["Goals missed"].strip().splitlines()
     assert "CPU ratio to gdnsd: **1.10 (1.05 to 1.20)**, goal at most 1.00." in cpu
