@@ -1,6 +1,7 @@
 """Tests the file of SOA serials, and how a file restored from a backup is detected."""
 
 import json
+import os
 import shutil
 from dataclasses import replace
 from pathlib import Path
@@ -106,3 +107,27 @@ def test_a_broken_file_is_as_good_as_none(
     file.path.write_text(text)
     assert file.load() == Serials()
     assert "event=restore_failed" in caplog.text
+
+
+@pytest.mark.parametrize("appends", [0, 2])
+def test_a_power_loss_costs_only_the_line_that_was_not_synced(tmp_path, monkeypatch, appends):
+    file, log = SerialFile(tmp_path), tmp_path / "serials.log"
+    file.save(Serials(catalog=(7, 1)))
+    synced_bytes = {}
+
+    def sync(descriptor):
+        status = os.fstat(descriptor)
+        synced_bytes.setdefault(status.st_ino, [0]).append(status.st_size)
+
+    monkeypatch.setattr(os, "fsync", sync)
+    for number in range(appends + 1):
+        assert file.append(Serials(catalog=(8 + number, 1)), (), ())
+    *_, before, after = synced_bytes[log.stat().st_ino]
+    log.write_bytes(log.read_bytes()[:before].ljust(after, b"\0"))
+    assert SerialFile(tmp_path).load() == Serials(catalog=(7 + appends, 1))
+
+
+def test_a_wiped_log_may_hide_later_serials(tmp_path):
+    SerialFile(tmp_path).save(KEPT)
+    (tmp_path / "serials.log").write_bytes(bytes(4096))
+    assert SerialFile(tmp_path).load().is_copy
