@@ -176,6 +176,24 @@ async def test_a_returning_secondary_gets_pending_notifications_at_once(
     assert caplog.text.count("event=notify_answered") == 1
 
 
+@pytest.mark.parametrize("ending", ["transferred", "removed"])
+async def test_the_queue_goes_on_when_a_batch_ends_without_a_reply(ending: str) -> None:
+    async with stage(lambda _: None) as (secondary, notifier):
+        says_serial, secondary._says = secondary._says, lambda *_: None
+        notifier.notify_if_outdated(ZONES)
+        await until(lambda: notifier._is_silent and notifier._pump is None, "the silence")
+        batch = list(notifier._open)
+        assert not notifier.is_idle
+        if ending == "transferred":
+            for zone in batch:
+                notifier.note_transfer(zone, 7)
+        else:
+            notifier._soas = lambda zone: None if zone in batch else soa(7)
+        await until(lambda: notifier._open.keys().isdisjoint(batch), "the end of the batch")
+        secondary.answer, secondary._says = says(), says_serial
+        await until(lambda: notifier.is_idle and not notifier.behind, "the other zones")
+
+
 async def test_an_unresponsive_secondary_is_notified_of_a_change_at_once(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
