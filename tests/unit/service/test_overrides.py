@@ -250,6 +250,34 @@ async def test_a_full_disk_is_reported_and_the_override_is_active(
     ]
 
 
+@pytest.mark.parametrize("fault", ["full", "hung"])
+async def test_a_repeated_undrain_warns_until_it_is_saved(tmp_path, monkeypatch, fault) -> None:
+    monkeypatch.setattr(saver, "_RETRY_SECONDS", 0.01)
+    undrain = OverrideRequest("server1", None)
+    async with owning(tmp_path) as stage:
+        await stage.owner.carry_out(DOWN, ROLES)
+        if fault == "full":
+            stage.disk.trouble = OSError(errno.ENOSPC, "No space left on device")
+        else:
+            monkeypatch.setattr(overrides_module, "_SAVE_SECONDS", 0.05)
+            stage.disk.release.clear()
+        _, why = await stage.owner.carry_out(undrain, ROLES)
+        repeated = await stage.owner.carry_out(undrain, ROLES)
+        stage.disk.trouble = None
+        stage.disk.release.set()
+        assert why is not None
+        assert repeated == ((), why)
+        await until(lambda: not stage.owner.saved)
+        assert await stage.owner.carry_out(undrain, ROLES) == ((), None)
+
+
+async def test_an_undrain_warns_if_an_unreadable_file_may_hold_the_drain(tmp_path: Path) -> None:
+    (tmp_path / "overrides.json").write_text("{")
+    async with owning(tmp_path) as stage:
+        _, why = await stage.owner.carry_out(OverrideRequest("server1", None), ROLES)
+        assert str(stage.disk.path) in str(why)
+
+
 async def test_the_last_try_is_at_the_end(tmp_path: Path) -> None:
     async with owning(tmp_path) as stage:
         stage.disk.trouble = OSError(errno.EROFS, "Read-only file system")
