@@ -442,3 +442,19 @@ def test_only_an_alert_whose_cause_has_gone_is_about_to_resolve(monkeypatch) -> 
         "Still firing: unsure",
     ]
     assert [each["status"] for each in message["alerts"]] == ["resolved", *["firing"] * 3]
+
+
+def test_a_reminder_says_which_alerts_are_about_to_resolve(monkeypatch) -> None:
+    back, down = (
+        ("RrdnsNodeDown", frozenset({("instance", "ns1"), ("node", node)}))
+        for node in ("back", "down")
+    )
+    conditions, view = Conditions(), make_view(name="ns1")
+    monkeypatch.setattr(conditions, "evaluate", lambda *_: RuleResults({down: 0.0}, ()))
+    before = {key: Alert(key, 0.0, 0.0, group="1", sent_as="ns1") for key in (back, down)}
+    _, (message,) = _judge(conditions, view, None, before, 5.0, 3600.0, has_returned=False)
+    assert message["reminder"]
+    assert {
+        each["labels"]["node"]: each["annotations"].get("about_to_resolve")
+        for each in message["alerts"]
+    } == {"back": "true", "down": None}
