@@ -18,7 +18,7 @@ tests:
           - exp_labels: {severity: ticket, job: rrdns, instance: "ns1:9353", node: server1, role: primary, address: 192.0.2.11, port: "25", state: down}
             exp_annotations:
               summary: "server1 (192.0.2.11) has been forced down for a day"
-              description: "`rrdns status` shows the override and its reason; `rrdns node auto server1` clears it. An override that is set with --for 2h expires automatically."
+              description: "`rrdns status` shows the override and its reason. `rrdns node undrain server1` ends a drain on all peers; `rrdns node auto server1` clears an override only on one server or its cluster. An override that is set with --for 2h expires automatically."
               runbook: docs/operations.md#drain-a-node
 
   - name: a drain by the agent that nobody ended

@@ -43,7 +43,9 @@ def fired(name: str, given: list[Series], interval: int, end: int) -> Iterator[l
     since: dict[Any, int] = {}
     for now in range(0, end + 1, MINUTE):
 
-        def samples(metric: str, index: int = now // interval) -> Any:
+        def samples(metric: str, index: int = now // interval, active: Any = since) -> Any:
+            if metric == "ALERTS":
+                yield from (({**dict(labels), "alertname": rule.name}, 1.0) for labels in active)
             for name, labels, values in given:
                 if name == metric and index < len(values) and values[index] is not None:
                     yield labels, values[index]
