@@ -11,6 +11,8 @@ from rrdns.model.endpoints import Endpoint
 _COLOURS = {"same": "green", "differs": "red", "silent": "red"}
 # Unless it is folded, a longer name leaves no room for the answers on an 80-column terminal.
 _LONG_NAME = 30
+# Longer answers, such as DKIM keys, would fill the screen in a narrow column.
+_LONG_ANSWER = 120
 
 
 def plain_table(*columns: str) -> Table:
@@ -28,15 +30,18 @@ def others_table(servers: Sequence[Mapping[str, Any]]) -> Table:
     names = (each["name"] for server in servers for each in server["differences"])
     folded = 3 if any(len(name) > _LONG_NAME for name in names) else 2
     for column in table.columns[-folded:]:
-        # An answer such as a DKIM key is one word that is wider than the screen.
         column.no_wrap, column.overflow = False, "fold"
+    below = []
     for server in servers:
         endpoint = str(Endpoint(server["address"], server["port"]))
         state = Text(server["state"], _COLOURS[server["state"]])
         for each in server["differences"]:
-            table.add_row(
-                endpoint, state, each["kind"], each["name"], Text(each["here"]), Text(each["there"])
-            )
+            here, there = each["here"], each["there"]
+            if max(len(here), len(there)) > _LONG_ANSWER:
+                below += [f"{each['name']} here: {here}", f"{each['name']} at {endpoint}: {there}"]
+                here = there = "(below)"
+            table.add_row(endpoint, state, each["kind"], each["name"], Text(here), Text(there))
         if not server["differences"]:
             table.add_row(endpoint, state, "", "", "", Text(server["trouble"] or ""))
+    table.caption = Text("\n".join(below), justify="left", overflow="fold")
     return table

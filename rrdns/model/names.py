@@ -20,6 +20,7 @@ _MAIL_LABEL = r"[A-Za-z0-9](?:[A-Za-z0-9-]{0,61}[A-Za-z0-9])?"
 _MAIL_DOMAIN = re.compile(rf"{_MAIL_LABEL}(?:\.{_MAIL_LABEL})+")
 # The label of a wildcard, the leftmost one of its owner (RFC 4592, section 2.1.1).
 WILDCARD: Prefix = b"\x01*"
+ACME_CHALLENGE: Prefix = b"\x0f_acme-challenge"
 # Matches valid names without escapes, which can take the fast path.
 _COMMON = re.compile(r"(?:[A-Za-z0-9_*-]{1,63}\.)*[A-Za-z0-9_*-]{1,63}\.?")
 _PLAIN = frozenset(b"abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_*/+")

@@ -13,11 +13,11 @@ from typing import Final, NamedTuple
 from rrdns.dns.message import opt_record
 from rrdns.dns.query import HEADER_BYTES, OPCODE_UPDATE, Query, read_name
 from rrdns.features.acme.model import LONGEST_SECONDS
-from rrdns.model.names import Name
+from rrdns.model.names import ACME_CHALLENGE, Name
 from rrdns.model.rrtypes import CLASS_IN, CNAME, FORMERR, NOERROR, NOTAUTH, REFUSED, SOA, TXT
 from rrdns.model.zones import RRset, Zone
 
-LABEL = b"\x0f_acme-challenge"
+LABEL = ACME_CHALLENGE
 ADD: Final = CLASS_IN
 _REMOVE = 254
 _REMOVE_ALL = 255

@@ -21,6 +21,8 @@ def names(count):
         (names(100), names(60), "", "40 of its 100 names"),
         (names(9), names(4), "", "5 of its 9 names"),
         (names(9), names(4), "h8: {type: A, value: 192.0.2.80}", ""),
+        (names(40), names(20), "", "20 of its 40 names"),
+        (names(2) + names(9).replace("h", "_acme-challenge.h"), names(2), "", ""),
         (names(60), names(50), "", ""),
         (names(3), names(1), "", ""),
     ],

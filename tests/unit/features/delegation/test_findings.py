@@ -179,3 +179,10 @@ def test_a_signed_zone_moves_with_its_keys_or_after_the_ds_ttl(field, keys):
 def test_a_missing_ds_record_may_just_have_been_removed(parent, must_wait):
     passed = report_of(judge_zone(ZONE, ObservedZone(parent))).passed[-1]
     assert ("wait for its TTL" in passed.text) is must_wait
+
+
+def test_an_extra_name_server_at_the_parent_is_not_a_move():
+    parent = Parent((Referral(APEX, frozenset({NS1, OTHER})),), ds=(DS,))
+    observed = ObservedZone(parent, (FIRST._replace(dnskeys=(KEY + b"new",)),))
+    finding = report_of(judge_zone(ZONE._replace(is_signed=True), observed)).findings[0]
+    assert "rrdns dnssec ds" in finding.remedy

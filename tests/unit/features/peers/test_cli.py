@@ -74,12 +74,14 @@ def test_a_server_may_be_named(rrdns: Rrdns, stub: ControlStub, monkeypatch: Any
     )
 
 
-def test_long_answers_and_sampling_are_shown(rrdns: Rrdns, stub: ControlStub) -> None:
+def test_long_answers_and_sampling_are_shown(rrdns, stub, monkeypatch) -> None:
+    monkeypatch.setattr("rrdns.cli.tables.PIPE_COLUMNS", 80)
     server = _server("differs", "Y" * 700)
     server["differences"][0]["here"] = "X" * 700
     stub.replies["GET", "/api/v1/compare?"] = 200, {"other_servers": [server], "sampled": ["zone"]}
     shown = rrdns("compare").stdout
     assert shown.count("X") == shown.count("Y") == 700
+    assert len(shown.splitlines()) < 30
     assert "mx1.example.com" in shown
     assert "only a sample of the records" in shown
 
