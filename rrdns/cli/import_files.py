@@ -70,6 +70,8 @@ def read_export(file: Path, wanted: Name | None, notes: Notes) -> ImportedZone:
     problems = [each for each in parsed.problems if each not in specials]
     if errors := [each for each in problems if each.severity is Severity.ERROR]:
         raise ConfigError(errors)
+    if not records:
+        raise RrdnsError(f"{file} has no SOA, nor any record: did the export or transfer fail?")
     apex = wanted or parsed.apex
     if apex is None:
         raise RrdnsError(f"{file} has no SOA: it is not a complete zone, or needs --zone")

@@ -2,7 +2,7 @@
 
 import re
 import sys
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
 from typing import NotRequired, TypedDict
 
@@ -105,7 +105,7 @@ def import_zone(
         zone = read_export(file, apex, notes)
         zones.append(zone if servers else completed(zone, notes))
     # Print these first, because they may explain a refusal.
-    _report(notes.warnings)
+    _note(*(notes.warnings if servers else _summarized(notes.warnings)))
     _note(*notes.doubts, *notes.specials)
     _check_distinct(zones)
     named = list(dict.fromkeys(_host(zones, host) for host in hosts))
@@ -125,7 +125,7 @@ def import_zone(
         click.echo(f"Wrote {output}.{' Edit its CHANGE lines.' if servers else ''}")
     if result["differences"]:
         if servers:
-            _note("not all differences from the zone file are intended: correct it, and repeat")
+            _note("some records above would be lost or misread: correct them, and import again")
         sys.exit(EXIT_DIFFERENT)
 
 
@@ -151,7 +151,7 @@ def _copy(
 ) -> _Result:
     """Return a configuration with the files' own records, and print what it still lacks."""
     text = configuration(zones, hosts, rdata_text)
-    _report(notes.changes)
+    _note(*_summarized(notes.changes))
     if not hosts:
         _note(
             "no MX host has an address in these zones, so there are no nodes in the output. Name"
@@ -170,7 +170,7 @@ def _copy(
             " --nameserver with --pool puts all nodes behind all MX names"
         )
     different = list(differences(text, zones, output))
-    _report(different)
+    _note(*_summarized(different))
     _note(
         "the NS and SOA records still name the old name servers: to replace them, add"
         " --nameserver NAME=ADDRESS for each machine that will run rrdns"
@@ -207,16 +207,16 @@ def _note(*lines: str) -> None:
         click.echo(escaped(line), err=True)
 
 
-def _report(lines: Iterable[str]) -> None:
-    """Print lines on stderr; summarize a series of lines that differ only in names or numbers."""
+def _summarized(lines: Iterable[str]) -> Iterator[str]:
+    """Yield the lines, but only the first of a series that differs only in names or numbers."""
     alike: dict[str, list[str]] = {}
     for line in lines:
         alike.setdefault(_DETAIL.sub("", line), []).append(line)
     for same in alike.values():
         if len(same) > _ALIKE:
-            _note(f"{same[0]} (and {len(same) - 1} more like this)")
+            yield f"{same[0]} (and {len(same) - 1} more like this)"
         else:
-            _note(*same)
+            yield from same
 
 
 def _abridged_names(names: Sequence[Name]) -> str:

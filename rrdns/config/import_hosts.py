@@ -5,7 +5,7 @@ from collections.abc import Sequence
 
 from rrdns.config.import_zone import ImportedZone, addresses_in, pointers, types_at
 from rrdns.model.errors import RrdnsError
-from rrdns.model.names import Name, to_text
+from rrdns.model.names import Name, labels, to_text
 from rrdns.model.rrtypes import AAAA, MX, NS, A
 
 # Matches a wire-format name whose first label suggests a mail host, such as mx1 or smtp.
@@ -71,9 +71,8 @@ def mail_hosts(zones: Sequence[ImportedZone]) -> list[Name]:
 def hosts_to_move(zones: Sequence[ImportedZone]) -> list[Name]:
     """Return the MX hosts of the apexes, and the names like mx3 that have no other addresses.
 
-    If the apexes have no MX hosts in these zones, the names like mx1 stand in for them. The MX host
-    of a subdomain may be a list server or a help desk, so it is not taken. Raises RrdnsError if
-    there is no host, or if one is delegated.
+    The MX host of a subdomain may be a list server or a help desk, so it is not taken. Raises
+    RrdnsError if there is no host, or if one is delegated.
     """
     apexes, exchanges = {zone.apex for zone in zones}, apex_exchanges(zones)
     cuts = {owner for owner, rrtype, _ in pointers(zones) if rrtype == NS} - apexes
@@ -82,18 +81,43 @@ def hosts_to_move(zones: Sequence[ImportedZone]) -> list[Name]:
             f"these MX names are already delegated: {', '.join(delegated)}; in the file, replace"
             " their NS records with the nodes' addresses"
         )
-    numbered, with_mail = numbered_hosts(zones), mail_hosts(zones)
-    hosts = [name for name in with_mail if name in exchanges] or [
-        name for name in numbered if name[1 + name[0] :] in apexes or name not in with_mail
-    ]
+    with_mail = mail_hosts(zones)
+    hosts = [host for zone in zones for host in _main_hosts(zones, zone, with_mail)]
     if not hosts:
         raise RrdnsError(
             "no MX host of the apex, and no name like mx1, has an address in these zones: name the"
             " hosts of your filtering nodes with --host"
         )
-    known = {address for host in hosts for address in addresses_in(types_at(zones, host))}
-    more = (name for name in numbered if known.issuperset(addresses_in(types_at(zones, name))))
+    known = _addresses_of(zones, hosts)
+    more = (name for name in numbered_hosts(zones) if _addresses_of(zones, [name]) <= known)
     return list(dict.fromkeys((*hosts, *more)))
+
+
+def _main_hosts(
+    zones: Sequence[ImportedZone], zone: ImportedZone, with_mail: Sequence[Name]
+) -> list[Name]:
+    """Return the MX hosts of a zone's apex, or its names like mx1 if its own mail goes elsewhere.
+
+    As in `chosen_hosts`, that may be a single server beside the cluster.
+    """
+    own = apex_exchanges([zone])
+    exchanges = [name for name in with_mail if name in own]
+    # Not mx1.staging, and not a plain mx, which need not belong to the same series.
+    series = [
+        name
+        for name in numbered_hosts([zone])
+        if name[1 + name[0] :] == zone.apex and labels(name)[0] != b"mx"
+    ]
+    if not exchanges:
+        return series
+    if any(_is_numbered(name) or has_several(zones, name) for name in exchanges):
+        return exchanges
+    cluster = [name for name in series if has_several(zones, name)]
+    return cluster if _addresses_of(zones, cluster) - _addresses_of(zones, exchanges) else exchanges
+
+
+def _addresses_of(zones: Sequence[ImportedZone], names: Sequence[Name]) -> set[str]:
+    return {address for name in names for address in addresses_in(types_at(zones, name))}
 
 
 def apex_exchanges(zones: Sequence[ImportedZone]) -> set[Name]:

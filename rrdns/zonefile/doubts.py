@@ -16,11 +16,12 @@ _SPACE = re.compile(r"(?<!\\)\s")
 _TAG = re.compile(r"\s*[a-z]{1,5}=", re.IGNORECASE)
 # 100:: discards all packets (RFC 6666). Cloudflare uses it for proxied names without an origin.
 _DISCARD: Final = b"\1" + bytes(15)
-# The comments of dig and kdig: a transfer's command line or failure, and its final statistics.
+# The comments of dig and kdig: a transfer's command line or failure.
 _TRANSFER = re.compile(
     r";+ (?:<<>> DiG (?!.*\+onesoa).*\b(?i:axfr)\b|AXFR for |communications error|Transfer failed)"
 )
-_STATISTICS = re.compile(r";; (?:XFR size:|Received [0-9]+ B \()")
+# dig prints this only after a complete transfer. The statistics of kdig also follow a failure.
+_STATISTICS = re.compile(";; XFR size:")
 
 
 def doubts(

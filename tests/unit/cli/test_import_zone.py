@@ -108,6 +108,7 @@ def test_an_export_may_lack_the_name_servers(rrdns: Rrdns, zone_file: Path) -> N
     ("changed", "said"),
     [
         (("@ SOA", "@ TXT"), "has no SOA: it is not a complete zone"),
+        ((ZONE, "; Transfer failed.\n"), "did the export or transfer fail?"),
         (("192.0.2.21", "192.0.2.321"), ":9:1: "),
     ],
 )

@@ -28,6 +28,9 @@ def last_bytes(planned):
         (ZONE + "mx3 A 192.0.2.2\n", POOL | {"mx3": [1, 2]}),
         (HOSTS + "lists MX 10 mx.lists\nmx.lists A 192.0.2.7\n", POOL),
         (HOSTS + "@ MX 10 mail.other.test.\n", POOL),
+        (HOSTS + "mx1.staging A 192.0.2.7\nmx A 192.0.2.8\n", POOL),
+        (HOSTS + "mx1 A 192.0.2.2\n@ MX 10 mail\nmail A 192.0.2.7\n", POOL),
+        (HOSTS + "@ MX 10 mail\nmail A 192.0.2.7\n", {"mail": [7]}),
         (ZONE + "mx3 CNAME mx1\n", POOL),
         (ZONE + "mx3 CNAME mx1\nimap CNAME mx3\n", POOL | {"mx1": [1]}),
         (ZONE + "_imaps._tcp SRV 0 0 993 MX2\n", POOL | {"mx2": [2]}),
@@ -74,7 +77,7 @@ def test_refusals(text, options, message):
 def test_a_pool_across_zones_needs_named_hosts():
     other = zone("@ MX 10 mail\nmail A 192.0.2.3\n", "example.org.")
     with pytest.raises(RrdnsError, match="several zones"):
-        move(ZONE, other, is_pool=True)
+        move(HOSTS, other, is_pool=True)
     planned = move(ZONE, other, hosts=["mx1", "mail.example.org."], is_pool=True)
     assert last_bytes(planned) == {"mx1": [1, 3], "mail": [1, 3]}
 

@@ -3,7 +3,7 @@
 import re
 
 import pytest
-from support.zones.moves import ZONE, move
+from support.zones.moves import SOA, ZONE, move, zone
 
 from rrdns.config.import_report import changes, warnings
 from rrdns.zonefile.rdata import rdata_text
@@ -19,7 +19,7 @@ def test_each_changed_rrset_is_listed():
         "mx2 A: 192.0.2.2 (TTL 900) -> 192.0.2.1, 192.0.2.2 (TTL 60)",
         "ns1 CNAME: a.test. (TTL 900) -> none",
         "ns1 A: none -> 198.51.100.53 (TTL 3600)",
-        "key TXT: the same text, but split into strings of 255 bytes",
+        "key TXT: its strings are joined, and split again every 255 bytes",
         "ns2 A: none -> 203.0.113.53 (TTL 3600)",
     ]
 
@@ -28,6 +28,11 @@ def test_a_prepared_zone_gets_only_the_warnings_that_always_apply():
     pool, ds = warnings(move(ZONE + "ns1 A 198.51.100.53\ncheck MX 10 ns1\n", is_pool=True))
     assert re.search("IMAP.*certificate", pool)
     assert "import the old keys, or remove the DS record and wait for its TTL" in ds
+
+
+def test_the_ds_record_of_an_imported_child_is_named():
+    planned = move(f"{ZONE}eu NS a.test.\neu DS 1 13 2 {'ab' * 32}\n", zone(SOA, "eu"))
+    assert "their DS records: eu.example.com." in " ".join(warnings(planned))
 
 
 @pytest.mark.parametrize(

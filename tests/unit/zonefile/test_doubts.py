@@ -35,6 +35,7 @@ def doubted(text):
         ("* A 192.0.2.1\na CNAME b.test\n", 2, "points at b.test.example.com."),
         ("@ MX 10 mx1.example.com\n", 1, "dot missing"),
         ("a.example.com A 192.0.2.1\n", 1, "dot missing"),
+        (f";; AXFR for example.com.\n{SOA};; Received 99 B (1 messages)\n", 2, "broke off"),
         (DIG, 3, "broke off"),
         (f"{SOA};; communications error to 192.0.2.1#53: end of file\n", 2, "broke off"),
         (f"{DIG}; Transfer failed.\n", 4, "broke off"),
