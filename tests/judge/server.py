@@ -26,6 +26,7 @@ _CONSTANTS = {
     "features.domain_sources.polling._PAUSE_SECONDS": 0.0,
     "features.domain_sources.polling._LONGEST_PAUSE_SECONDS": 0.0,
     "features.domain_sources.polling._RETRY_SECONDS": 240.0,
+    "features.primaries.saving._SAVE_SECONDS": 240.0,
     "features.primaries.service._PAUSE_SECONDS": 0.0,
     "features.primaries.service._FIRST_PER_SECOND": 1e9,
     # Beside other tests, a thread of low priority would hardly run.
@@ -107,6 +108,8 @@ class Server:
                     await self._refresh(
                         Primaries, lambda zone=zone: primaries.notice(zone, bytes(4))
                     )
+        if primaries is not None:
+            # Save also without a catalog, because a reload may just have removed its zones.
             await primaries._saves.save()
         for following in service.domain_lists._following.values():
             await self._refresh(ListSource, following.refresh)

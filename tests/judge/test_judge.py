@@ -131,6 +131,14 @@ def test_a_catalog_that_a_restart_removed_does_not_return_from_the_disk():
         judge.turn_off_or_on(CATALOG, load="restart")
 
 
+def test_a_catalog_that_a_reload_removed_does_not_return_from_the_disk():
+    with closing(Judge()) as judge:
+        judge.install([(CATALOG, FEW, False), ("first/*", MANY[:1], False)], is_signed=False)
+        judge.turn_off_or_on(CATALOG, load="reload")
+        judge.fail_or_recover(CATALOG)
+        judge.turn_off_or_on(CATALOG, load="restart")
+
+
 def test_a_small_source_may_be_removed_together_with_its_profile():
     with closing(Judge()) as judge:
         judge.install([("sql", FEW, True), ("a.txt", MANY, False)], is_signed=False)
