@@ -9,14 +9,18 @@ from pathlib import Path
 
 
 def replace_file(
-    path: Path, content: str | bytes | bytearray | Callable[[int], str], mode: int = 0o666
+    path: Path,
+    content: str | bytes | bytearray | Callable[[int], str],
+    mode: int = 0o666,
+    before_rename: Callable[[], None] = lambda: None,
 ) -> None:
     """Replace a file atomically: after a crash it has either the old or the new content.
 
     On return the new content is on the disk. Raises OSError; then the old content is still there,
     unless only the last sync of the directory failed.
     `mode` sets the permissions of the new file, subject to the umask. The content may
-    be a function of the inode number of the new file.
+    be a function of the inode number of the new file. `before_rename` may raise OSError to keep the
+    old file.
     """
     temporary = path.with_suffix(".tmp")
     try:
@@ -29,6 +33,7 @@ def replace_file(
             file.write(content.encode() if isinstance(content, str) else content)
             file.flush()
             os.fsync(file.fileno())
+        before_rename()
         temporary.replace(path)
     except OSError:
         with contextlib.suppress(OSError):

@@ -39,6 +39,7 @@ TIME_LIMITS = {
     "features.peers.service": ["_OVERRIDE_SECONDS", "_SAMPLING_SECONDS"],
     "features.primaries.client": ["_CONNECT_SECONDS", "_SILENCE_SECONDS"],
     "features.primaries.fetching": ["_AWAY_SECONDS"],
+    "features.primaries.service": ["_ACCEPT_SECONDS"],
     "process.log_writer": ["_FLUSH_SECONDS"],
     "server.native_tcp": ["CLOSE_SECONDS"],
     "server.native_udp": ["_DRAIN_SECONDS"],

@@ -44,6 +44,17 @@ class PrimarySaves:
         async with self._writing:
             await self._save()
 
+    async def save_within(self, seconds: float) -> str | None:
+        """Like `save`, but give up waiting for a disk that hangs; return the error, if any."""
+        if self._file is None:
+            return None
+        try:
+            await asyncio.wait_for(asyncio.shield(self.save()), seconds)
+        except TimeoutError:
+            return f"{self._file.path} was not written within {seconds:g} s"
+        error = guard(self._file.path).write_error
+        return error and f"{self._file.path}: {error}"
+
     async def _save(self) -> None:
         if not self._unsaved or self._file is None:
             return

@@ -41,6 +41,8 @@ _log = logging.getLogger("rrdns.sources")
 _PAUSE_SECONDS = 0.2
 # After a start, saved zones are refreshed at this rate, as in BIND.
 _FIRST_PER_SECOND = 20
+# How long `domain accept` waits for a disk that hangs.
+_ACCEPT_SECONDS = 2.0
 
 
 def _file(config: Config) -> PrimariesFile | None:
@@ -195,6 +197,10 @@ class Primaries(Component):
                 self._notice(catalog, "")
                 return refused is None
         return False
+
+    async def save_now(self) -> str | None:
+        """Save the transferred zones; return None, or why they are not saved yet."""
+        return await self._saves.save_within(_ACCEPT_SECONDS)
 
     async def _run(self) -> None:
         while True:

@@ -1,5 +1,6 @@
 """Tests `rrdns domain` against a stub of the control socket."""
 
+import json
 import time
 from pathlib import Path
 
@@ -113,3 +114,11 @@ def test_accept(rrdns: Rrdns, stub: ControlStub) -> None:
     assert rrdns("domain", "accept", "domains.txt").stdout == (
         "domains.txt: this version was applied\n"
     )
+
+
+def test_accept_shows_warnings(rrdns: Rrdns, stub: ControlStub) -> None:
+    stub.replies["POST", "/api/v1/sources/accept"] = 200, {"ok": True, "warnings": ["not saved"]}
+    for options in (), ("--json",):
+        result = rrdns("domain", "accept", "domains.txt", *options)
+        assert (result.exit_code, result.stderr) == (0, "warning: not saved\n")
+    assert json.loads(result.stdout)["warnings"] == ["not saved"]

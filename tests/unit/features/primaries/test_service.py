@@ -1,6 +1,7 @@
 """Tests transferred zones in a running server: refresh, NOTIFY, EXPIRE, catalogs, restarts."""
 
 import asyncio
+import threading
 from base64 import b64encode
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
@@ -11,7 +12,7 @@ import dns.rcode
 import pytest
 from support.stages.primary import KEY, Answers, Scripted, message, plainly, scripted, signed, soa
 from support.stages.service import Stage
-from support.waiting import until
+from support.waiting import DEADLINE_SECONDS, until
 
 from rrdns.features.primaries.store import PrimariesFile
 from rrdns.features.secondaries.model import TsigKey
@@ -203,7 +204,7 @@ async def test_the_members_of_a_catalog_come_and_go(stage: Stage) -> None:
                 "the hold",
             )
             assert await _ask(stage, "www.bank.test.", "A") == ("NOERROR", ["192.0.2.3"])
-            await service.domains.accept("catalog.test")
+            assert await service.domains.accept("catalog.test") == []
             assert await _ask(stage, "www.bank.test.", "A") == ("REFUSED", [])
             assert service.features.get("primaries").states()["catalog.test"].held_back is None
             listed[:] = [soa(5, zone=catalog), *head[1:], other, soa(5, zone=catalog)]
@@ -291,3 +292,34 @@ async def test_a_notify_over_the_wire_is_heard(stage: Stage) -> None:
             reply = dns.message.from_wire(await stage.send(notify.to_wire()))
             assert (reply.opcode(), reply.rcode()) == (dns.opcode.NOTIFY, dns.rcode.NOERROR)
             await _answers(stage, "www.shop.test.", "A", "192.0.2.8")
+
+
+@pytest.mark.parametrize("error", ["No space left", "was not written within"])
+async def test_accept_warns_if_it_cannot_save_a_catalog(
+    stage: Stage, monkeypatch: pytest.MonkeyPatch, error: str
+) -> None:
+    catalog, may_fail = "catalog.test.", threading.Event()
+    head = [f"{catalog} 0 IN NS invalid.", f'version.{catalog} 0 IN TXT "2"']
+    first, second = soa(1, zone=catalog), soa(2, zone=catalog)
+
+    def save(*_: object) -> None:
+        may_fail.wait(DEADLINE_SECONDS)
+        raise OSError(28, "No space left")
+
+    member = f"1.zones.{catalog} 0 IN PTR shop.test."
+    async with scripted(plainly(first, *head, member, first)) as primary:
+        _write(stage, primary, "catalog: catalog.test")
+        async with _running(stage) as service:
+            await until(lambda: SHOP in service.publisher.config.zones, "the member")
+            primary.answers = plainly(second, *head, second)
+            service.features.get("primaries").notice(from_text(catalog), b"\x7f\0\0\1")
+            await until(lambda: service.view().sources["catalog.test"].held_back, "the hold")
+            monkeypatch.setattr(PrimariesFile, "save", save)
+            if error == "No space left":
+                may_fail.set()
+            else:
+                monkeypatch.setattr("rrdns.features.primaries.service._ACCEPT_SECONDS", 0.01)
+            warnings = await service.domains.accept("catalog.test")
+            may_fail.set()
+            assert [error in each for each in warnings] == [True]
+            assert SHOP not in service.publisher.config.zones

@@ -346,3 +346,33 @@ async def test_accounts_of_one_panel_keep_their_lists_while_it_is_down(
         write(accounts)
         async with stage.running(state_directory=str(stage.path.parent)) as service:
             assert served(service) == [each.strip("c") for each in accounts]
+
+
+@pytest.mark.parametrize("failing", [PANEL, "domains.txt"])
+async def test_accept_warns_only_of_the_list_that_it_cannot_save(
+    stage: Stage, sql: str, monkeypatch: pytest.MonkeyPatch, failing: str
+) -> None:
+    directory, real = stage.path.parent, ListFiles.replace
+
+    def replace(files, source, lines):
+        if source == failing:
+            raise OSError(28, "No space left")
+        real(files, source, lines)
+
+    _fill(directory, ["one.test"])
+    (directory / "domains.txt").write_text("two.test\n")
+    _write(stage, sql, "{file: domains.txt}")
+    async with stage.running(state_directory=str(directory)) as service:
+        _fill(directory, [])
+        (directory / "domains.txt").write_text("")
+        await service.reload()
+        await until(lambda: service.view().sources[PANEL].held_back, "the empty list")
+        monkeypatch.setattr(ListFiles, "append", lambda *_: False)
+        monkeypatch.setattr(ListFiles, "replace", replace)
+        assert await service.domains.accept(failing) == [
+            f"not saved yet, so a restart may undo this: {directory}/sources: No space left"
+        ]
+        (other,) = {PANEL, "domains.txt"} - {failing}
+        assert await service.domains.accept(other) == []
+        assert not _has(service, "one.test")
+        assert not _has(service, "two.test")
