@@ -192,3 +192,11 @@ async def test_a_stop_saves_the_list_during_a_slow_reload(file, monkeypatch, cha
             monkeypatch.setattr(state_watcher, "_PATIENCE_SECONDS", 0)
     reload.cancel()
     assert file.saved() == {"old", "later"}
+
+
+async def test_a_stop_merges_a_restore_that_its_own_write_finds(file, monkeypatch):
+    async with file.running() as service:
+        await service.domains.add(["later.test"], None)
+        file.remove()
+        _during_sync(monkeypatch, file, 0, file.restore)
+    assert file.saved() == {"old", "later"}
