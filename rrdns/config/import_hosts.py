@@ -109,11 +109,14 @@ def _main_hosts(
         if name[1 + name[0] :] == zone.apex and labels(name)[0] != b"mx"
     ]
     if not exchanges:
-        return series
+        return [name for name in series if name not in with_mail]
     if any(_is_numbered(name) or has_several(zones, name) for name in exchanges):
         return exchanges
     cluster = [name for name in series if has_several(zones, name)]
-    return cluster if _addresses_of(zones, cluster) - _addresses_of(zones, exchanges) else exchanges
+    addresses = _addresses_of(zones, cluster)
+    if addresses <= _addresses_of(zones, exchanges):
+        return exchanges
+    return [*cluster, *(name for name in exchanges if _addresses_of(zones, [name]) <= addresses)]
 
 
 def _addresses_of(zones: Sequence[ImportedZone], names: Sequence[Name]) -> set[str]:

@@ -93,10 +93,14 @@ def _missing_dot(
 
 def _broken_transfer(records: Sequence[FileRecord], lines: Mapping[int, str]) -> Iterator[Problem]:
     """Report the output of dig that lacks the closing SOA (RFC 5936, section 2.2)."""
-    last = records[-1]
-    if (last.rrtype == SOA and len(records) > 1) or any(map(_STATISTICS.match, lines.values())):
+    if any(map(_STATISTICS.match, lines.values())):
         return
-    if marks := [number for number, line in lines.items() if _TRANSFER.match(line)]:
+    last, soas = records[-1], [record.line for record in records if record.rrtype == SOA]
+    # A second SOA may also begin another attempt of dig, so a failure after it still counts.
+    end = max(soas[1:], default=0)
+    if marks := [
+        number for number, line in lines.items() if number > end and _TRANSFER.match(line)
+    ]:
         message = (
             "the zone transfer broke off before its closing SOA, so records are missing: repeat it"
         )

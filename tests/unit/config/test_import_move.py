@@ -31,6 +31,8 @@ def last_bytes(planned):
         (HOSTS + "mx1.staging A 192.0.2.7\nmx A 192.0.2.8\n", POOL),
         (HOSTS + "mx1 A 192.0.2.2\n@ MX 10 mail\nmail A 192.0.2.7\n", POOL),
         (HOSTS + "@ MX 10 mail\nmail A 192.0.2.7\n", {"mail": [7]}),
+        (HOSTS + "mx1 A 192.0.2.2\n@ MX 10 mail\nmail A 192.0.2.1\n", POOL | {"mail": [1, 2]}),
+        (HOSTS + "lists MX 10 mx9\nmx9 A 192.0.2.7\n", POOL),
         (ZONE + "mx3 CNAME mx1\n", POOL),
         (ZONE + "mx3 CNAME mx1\nimap CNAME mx3\n", POOL | {"mx1": [1]}),
         (ZONE + "_imaps._tcp SRV 0 0 993 MX2\n", POOL | {"mx2": [2]}),

@@ -36,6 +36,7 @@ def doubted(text):
         ("@ MX 10 mx1.example.com\n", 1, "dot missing"),
         ("a.example.com A 192.0.2.1\n", 1, "dot missing"),
         (f";; AXFR for example.com.\n{SOA};; Received 99 B (1 messages)\n", 2, "broke off"),
+        (f"{SOA};; communications error\n" * 2, 4, "broke off"),
         (DIG, 3, "broke off"),
         (f"{SOA};; communications error to 192.0.2.1#53: end of file\n", 2, "broke off"),
         (f"{DIG}; Transfer failed.\n", 4, "broke off"),
@@ -62,6 +63,7 @@ def test_a_doubt_has_line_and_cause(text, line, cause, line_end):
         "@ NS ns.provider.test",
         f"{DIG};; communications error to 192.0.2.1#53: timed out\n{DIG}{SOA}",
         f"{DIG}{SOA};; XFR size: 3 records\nadded A 192.0.2.2",
+        f";; AXFR for example.com.\n{SOA}{SOA}added A 192.0.2.2",
         DIG.replace("AXFR", "AXFR +onesoa"),
     ],
 )
