@@ -224,9 +224,9 @@ async def _until_findings(site: Installation, codes: set[str], *servers: NameSer
 
 
 async def add_and_remove_third_server(site: Installation) -> None:
-    """Follow both lists of steps in docs/other-servers.md; the comments give their numbers."""
+    """Follow the first two lists in docs/other-servers.md; the comments give their numbers."""
     steps = re.findall(r"^(\d)\. ", (DOCS / "other-servers.md").read_text(), flags=re.MULTILINE)
-    assert "".join(steps) == "123451234"
+    assert "".join(steps) == "1234512341234"
     others, third = site.servers.copy(), site.spare
     ((name, address),) = SPARE.items()
     before = _parent_zone(site).read_text()
