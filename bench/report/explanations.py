@@ -1,4 +1,4 @@
-"""Why a goal may be missed. The report prints an explanation only if the run misses that goal.
+"""Why a goal may be missed. The report prints an explanation only if the median misses it.
 
 After a run, check that each printed explanation fits the figures, add any that are missing, and
 write the report again with `python -m bench --render`.
@@ -16,6 +16,12 @@ _EQUAL_SETTINGS = (
 EXPLANATIONS: Mapping[str, str] = {
     "failover.gdnsd, 2 s": _EQUAL_SETTINGS,
     "failover.PowerDNS, 1 s": _EQUAL_SETTINGS,
+    "fleet.during": (
+        "rrdns runs extra checks to confirm the failures and to compare the nodes. In three "
+        "separate rounds, the kernel counted 189 to 201 connections a second during the failover, "
+        "against about 143 before it. The health check process used nine tenths of the CPU time "
+        "in both phases, and a profile with py-spy showed no single hot spot."
+    ),
     "mix.rrdns/gdnsd": (
         "Nearly all CPU time per UDP query is spent in the kernel's socket code, which every "
         "server has to run. The `echo` row shows the cost with no DNS work at all."

@@ -196,10 +196,12 @@ def _missed(missed: Sequence[Outcome]) -> list[str]:
 def _on_a_par(close: Sequence[Outcome]) -> list[str]:
     if not close:
         return []
+    explained = _missed([one for one in close if one.goal.figure in EXPLANATIONS])
     return [
         "The median misses these goals, but [each limit lies within the spread](README.md#goals).",
         "",
         *_goal_table(close),
+        *(["", *explained] if explained else []),
     ]
 
 

@@ -99,6 +99,7 @@ def test_the_report_opens_with_the_summary_and_lists_each_goal_under_its_verdict
     ]
     assert "Goals: 1 met, 1 on a par, 2 missed." in parts["Conditions"]
     assert "| CPU ratio to gdnsd | at most 1.00 | 1.01 (0.97 to 1.04) |" in parts["Goals on a par"]
+    assert any(text in parts["Goals on a par"] for text in EXPLANATIONS.values())
     assert "fastest other server | at most 1.00 | 0.50 |" in parts["Goals met"]
 
 
