@@ -3,6 +3,7 @@
 import subprocess
 from collections.abc import Iterator
 from contextlib import ExitStack, suppress
+from functools import partial
 from pathlib import Path
 
 import dns.message
@@ -194,11 +195,15 @@ def test_every_record_matches_the_answer_of_rrdns(fleet: Fleet) -> None:
         if rdataset.rdtype not in (dns.rdatatype.NSEC, dns.rdatatype.RRSIG)
     ]
     asked.append(("a.wild.example.com", "TXT"))
+
+    def agrees(place: Place, name: str, rrtype: str) -> bool:
+        # Query rrdns each time: it may still raise its serial, and a secondary can skip one.
+        wanted = fleet.place.ask(name, rrtype)
+        return bool(wanted) and place.ask(name, rrtype) == wanted
+
     for name, rrtype in asked:
-        what = f"{name} {rrtype}"
-        wanted = wait_until(lambda: fleet.place.ask(name, rrtype), 30, what)  # noqa: B023
         for kind, place in fleet.places.items():
-            wait_until(lambda: place.ask(name, rrtype) == wanted, 30, f"{what} from {kind}")  # noqa: B023
+            wait_until(partial(agrees, place, name, rrtype), 30, f"{name} {rrtype} from {kind}")
 
 
 @pytest.mark.parametrize("kind", KINDS)
