@@ -102,27 +102,25 @@ def is_one_cluster(zones: Sequence[ImportedZone], hosts: Sequence[Name]) -> bool
     home = next((zone for zone in zones if all(map(zone.may_be_host, hosts))), None)
     if home is None:
         return False
-    own, with_mail = _main_hosts([home], home, mail_hosts([home])), mail_hosts(zones)
+    pool, with_mail = _addresses_of(zones, hosts), mail_hosts(zones)
     choices = [_main_hosts(zones, zone, with_mail) for zone in zones]
-    if own:
-        # Customers may list mx3 beside the MX names of the operator's own mail.
-        beside = (name for names in choices if set(names) & set(own) for name in names)
-        choices = [[*own, *filter(_is_numbered, beside)]]
-    pool = _addresses_of(zones, hosts)
-    return all(pool <= _addresses_of(zones, names) for names in choices if names)
+    own = set(_main_hosts([home], home, mail_hosts([home])))
+    if not own:
+        return all(pool <= _addresses_of(zones, names) for names in choices if names)
+    # Customers may list mx3 beside the MX names of the operator's own mail.
+    beside = {name for names in choices if own.intersection(names) for name in names}
+    return pool <= _addresses_of(zones, [*own, *beside.intersection(_series(home))])
 
 
 def has_separate_groups(zones: Sequence[ImportedZone], hosts: Sequence[Name]) -> bool:
     """Return whether a round-robin host shares no A record, or no AAAA record, with some other.
 
-    That is how primary and secondary addresses look, and a load balancer beside its nodes. A round
-    robin does not count if each of its addresses also has a host to itself.
+    That is how primary and secondary addresses look, and a load balancer beside its nodes.
     """
     rrsets = [types_at(zones, host) for host in hosts]
     for rrtype in (A, AAAA):
         groups = {frozenset(types[rrtype].rdatas) for types in rrsets if rrtype in types}
-        single = {address for group in groups if len(group) == 1 for address in group}
-        if any(own.isdisjoint(other) for own in groups if own - single for other in groups):
+        if any(own.isdisjoint(other) for own in groups if len(own) > 1 for other in groups):
             return True
     return False
 
@@ -136,12 +134,7 @@ def _main_hosts(
     """
     own = apex_exchanges([zone])
     exchanges = [name for name in with_mail if name in own]
-    # Not mx1.staging, and not a plain mx, which need not belong to the same series.
-    series = [
-        name
-        for name in numbered_hosts([zone])
-        if name[1 + name[0] :] == zone.apex and labels(name)[0] != b"mx"
-    ]
+    series = _series(zone)
     if not exchanges:
         return [name for name in series if name not in with_mail]
     if any(_is_numbered(name) or has_several(zones, name) for name in exchanges):
@@ -151,6 +144,15 @@ def _main_hosts(
     if addresses <= _addresses_of(zones, exchanges):
         return exchanges
     return [*cluster, *(name for name in exchanges if _addresses_of(zones, [name]) <= addresses)]
+
+
+def _series(zone: ImportedZone) -> list[Name]:
+    """Return mx1, mx2 and so on; not mx1.staging or a plain mx, which may be other machines."""
+    return [
+        name
+        for name in numbered_hosts([zone])
+        if name[1 + name[0] :] == zone.apex and labels(name)[0] != b"mx"
+    ]
 
 
 def _addresses_of(zones: Sequence[ImportedZone], names: Sequence[Name]) -> set[str]:

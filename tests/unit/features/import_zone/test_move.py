@@ -136,8 +136,9 @@ def with_addresses(hosts):
         {"mx1": [11, 21, 31], "mx2": [12, 22]},
         {"mx1": [10], "mx2": [10], "mx3": [11, 21, 31], "mx4": [10]},
         {"mx1": [11, 21], "mx2": [12, 22], "mx": [11, 12, 21, 22]},
+        {"mx1": [10], "mx3": [11, 21], "mx01": [11], "mx02": [21]},
     ],
-    ids=["secondary", "one-node-without-secondary", "balancer", "one-name-with-all"],
+    ids=["secondary", "one-without-secondary", "balancer", "one-name-with-all", "named-nodes"],
 )
 def test_a_pool_keeps_the_recommended_layouts(hosts):
     for named in ((), hosts):
@@ -145,7 +146,7 @@ def test_a_pool_keeps_the_recommended_layouts(hosts):
 
 
 @pytest.mark.parametrize(
-    "hosts", [{"mx1": [1, 2], "mx2": [2, 3]}, {"mx1": [1], "mx2": [2], "mx3": [3], "in": [1, 2]}]
+    "hosts", [{"mx1": [1, 2], "mx2": [2, 3]}, {"mx1": [1], "mx2": [2], "in": [1, 2, 3]}]
 )
 def test_round_robins_over_the_same_nodes_are_pooled(hosts):
     pooled = last_bytes(move(with_addresses(hosts), is_pool=True))
@@ -158,9 +159,10 @@ def test_shared_ipv6_addresses_do_not_hide_a_layout():
     assert move(text, is_pool=True).hosts == move(text).hosts
 
 
-def test_a_customer_may_add_a_numbered_host_but_no_other():
-    text = ZONE + "mx3 A 192.0.2.3\nbackup A 192.0.2.99\n"
+@pytest.mark.parametrize("other", ["backup", "mx.lists", "mx1.lists"])
+def test_a_customer_may_add_a_numbered_host_but_no_other(other):
+    text = ZONE + f"mx3 A 192.0.2.3\n{other} A 192.0.2.99\n"
     records = "@ MX 1 mx1.example.com.\n@ MX 2 mx3.example.com.\n"
     assert last_bytes(move(text, zone(records, "example.org."), is_pool=True))["mx3"] == [1, 2, 3]
     with pytest.raises(RrdnsError, match="several zones"):
-        move(text, zone(records.replace("mx3", "backup"), "example.org."), is_pool=True)
+        move(text, zone(records.replace("mx3", other), "example.org."), is_pool=True)
