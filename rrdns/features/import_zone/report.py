@@ -22,7 +22,7 @@ DS_ADVICE = (
 BALANCER_ADVICE = (
     "if that is a load balancer, delete its node, and give these hosts `addresses` and a `fallback`"
     " instead of a `role` (docs/load-balancer.md). If it is a filtering node, give these names the"
-    " other nodes' addresses too"
+    " other nodes' addresses too. Leave a backup MX as it is"
 )
 
 
@@ -66,7 +66,7 @@ def static_warning(names: Sequence[Name], max_shown: int) -> str:
         " all MX hosts with --host"
     )
     if any(name.startswith(WILDCARD) for name in names):
-        text += ". A wildcard cannot be a host: point the MX records that use it at your hosts"
+        text += ". A wildcard cannot be a host: if MX records use it, point them at your hosts"
     return text
 
 
@@ -90,8 +90,8 @@ def _about_hosts(move: Move) -> Iterator[str]:
     if move.is_pool and has_separate_groups(zones, [*move.hosts]):
         yield (
             "--pool changed no addresses, because it could mix primary with secondary addresses, or"
-            " a load balancer with its nodes. If each address is a node of its own, give every MX"
-            " name all of them in the zone file, and import again"
+            " the nodes with a load balancer or a backup MX. If each address is a filtering node of"
+            " its own, give every MX name all of them in the zone file, and import again"
         )
     elif move.is_pool:
         yield (

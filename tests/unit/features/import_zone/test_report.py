@@ -39,8 +39,8 @@ def test_the_ds_record_of_an_imported_child_is_named():
     [
         ("", {}, "no failover: mx1, mx2; add --pool"),
         ("imap CNAME mx1", {"is_pool": True}, "no failover: mx1$"),
-        ("mx2 A 192.0.2.3", {}, "no failover: mx1; if that is a load balancer"),
-        ("mx2 A 192.0.2.3", {"is_pool": True}, "--pool changed no addresses"),
+        ("mx2 A 192.0.2.3", {}, "no failover: mx1; if that is a load balancer.*backup MX"),
+        ("mx2 A 192.0.2.3", {"is_pool": True}, "--pool changed no addresses.*backup MX"),
         ("imap CNAME mx1", {}, "mx1 gains no addresses.*imap; drains"),
         ("lists MX 10 lists\n A 192.0.2.7\nmx9 A 192.0.2.9", {}, "static.*lists, mx9; .*--host"),
         ("mx1 AAAA 2001:db8::1", {}, r"a guess.*192.0.2.1 \+ 2001:db8::1$"),
