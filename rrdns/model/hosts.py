@@ -153,14 +153,17 @@ class Selection:
 
     @property
     def drained(self) -> bool:
-        """Whether the host is degraded or fails open by plan, which needs no alert.
+        """Whether the host is degraded or fails open by plan, which needs no alert."""
+        return (self.degraded or self.failopen) and self.is_shortage_planned
+
+    @property
+    def is_shortage_planned(self) -> bool:
+        """Whether the host lacks addresses only by plan.
 
         Each address that it lacks is drained, or is pending after a drain or a reload and not yet
         overdue, and it returns none that is down. Nothing stops agents from draining all nodes at
         once, so their drains do not excuse failing open.
         """
-        if not (self.degraded or self.failopen):
-            return False
         if any(each.selected and each.is_down for each in (*self.choices, *self.stand_ins)):
             return False
         planned = [

@@ -33,7 +33,7 @@ def _state(selection: Selection | None) -> tuple[str, int]:
     """Return a host's state and its log level: what only drains have caused is no warning."""
     if selection is None or not (selection.failopen or selection.by_fallback or selection.degraded):
         return "normal", logging.INFO
-    level = logging.INFO if selection.drained else logging.WARNING
+    level = logging.INFO if selection.is_shortage_planned else logging.WARNING
     if selection.failopen:
         return "fail_open", level
     return "fallback" if selection.by_fallback else "degraded", level

@@ -31,12 +31,10 @@ def publish(tmp_path, caplog):
     log = HostLog()
     caplog.set_level(logging.INFO, "rrdns")
 
-    def lines(*dead, drained=(), text=TEXT):
+    def lines(*dead, drained=(), pending=(), text=TEXT):
         config = load_text(tmp_path, text)
-        health = {
-            each.key: Assessed.DOWN if each.address in dead else Assessed.UP
-            for each in targets_of(config)
-        }
+        states = dict.fromkeys(dead, Assessed.DOWN) | dict.fromkeys(pending, Assessed.PENDING)
+        health = {each.key: states.get(each.address, Assessed.UP) for each in targets_of(config)}
         overrides = {(node, None): Override(Verdict.DOWN, 0.0) for node in drained}
         caplog.clear()
         log.record(make_snapshot(config, health, overrides=overrides).answers)
@@ -64,6 +62,18 @@ def test_a_drain_is_no_warning_until_a_failure_outlasts_it(publish):
     assert publish() == []
     assert publish(drained=["mx1.example.com"]) == [("INFO", line("mx1", "fallback", "normal"))]
     assert publish("203.0.113.10") == [("WARNING", line("mx1", "fallback", "fallback"))]
+
+
+def test_a_drain_that_leaves_too_few_nodes_is_no_warning(publish):
+    text = TEXT.replace("{one:", "{two: 192.0.2.21, one:")
+    text = text.replace("addresses: [203.0.113.10, 203.0.113.11]", "role: primary")
+    text = text.replace("mx3: {role: primary}", "mx3: {addresses: 203.0.113.10}")
+    assert publish(drained=["two"], text=text) == [("INFO", line("mx1", "fallback", "normal"))]
+
+
+def test_the_first_check_after_a_drain_is_no_warning(publish):
+    publish(drained=["mx1.example.com"])
+    assert publish(pending=["203.0.113.10", "203.0.113.11"]) == []
 
 
 def test_a_reload_may_remove_a_host(publish):
