@@ -21,11 +21,16 @@ def balancers(hosts: Sequence[Host]) -> frozenset[tuple[str, str]]:
     if len(listing) == len(hosts):
         return frozenset()
     uses = Counter(member.target.address for host in listing for member in host.members)
+    # What replaces the failed nodes is a standby, however many names it has.
+    fallbacks = {host.fallback for host in hosts if not _has_own_addresses(host)}
+    standbys = (member for host in listing if host.name in fallbacks for member in host.members)
+    shared = {address for address, count in uses.items() if count > 1}
+    shared -= {member.target.address for member in standbys}
     return frozenset(
         (member.node, member.role)
         for host in listing
         for member in host.members
-        if host.fallback is not None or (uses[member.target.address] > 1 and not _rotates(host))
+        if host.fallback is not None or (member.target.address in shared and not _rotates(host))
     )
 
 

@@ -19,8 +19,10 @@ NODES = "mx3: {role: direct}"
         ("mx1: {addresses: 203.0.113.10, fallback: mx2}, mx2: {addresses: 203.0.113.11}", set()),
         (f"mx1: {{role: address, fallback: mx3}}, {NODES}", set()),
         (f"mx1: {{role: other, fallback: mx3}}, {NODES}", set()),
+        ("mx1: {role: direct, fallback: mx2}, mx2: &own {addresses: 192.0.2.1}, mx3: *own", set()),
     ],
-    ids=["fallback", "shared", "filters", "backup", "no-node-in-use", "role-name", "node-name"],
+    ids=["fallback", "shared", "filters", "backup", "no-node-in-use", "role-name", "node-name",
+         "standby"],
 )  # fmt: skip
 def test_balancers(tmp_path, hosts, expected):
     text = f"""\
