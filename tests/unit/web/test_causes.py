@@ -175,6 +175,7 @@ def test_a_warning_that_rests_on_memory_names_the_change_and_the_reset():
         "filter1: a check cannot tell: MAIL FROM:<> used to be accepted; if that change is"
         " intended, run `rrdns node reset filter1`"
     )
+    assert "`rrdns" not in page(cluster.view())
 
 
 def test_the_advice_names_each_node_as_a_shell_word():

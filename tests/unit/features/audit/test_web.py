@@ -12,7 +12,7 @@ from rrdns.web.feature_status import FeatureStatus
 ENTRY = {
     "domain": "customer.test",
     "findings": [
-        {"code": "gone", "severity": "error", "text": "<b>Gone</b>", "seen": "NXDOMAIN"},
+        {"code": "gone", "severity": "error", "text": "<b>Gone</b> `mx`", "seen": "NXDOMAIN"},
         {"code": "ttl", "severity": "info", "text": "Long.", "seen": "TTL 99999"},
     ],
 }
@@ -28,7 +28,7 @@ def test_the_page_shows_the_report() -> None:
     assert "not complete yet. In progress: 1,234 domains" in _page(Audit(wanted=True, done=1234))
     page = _page(Audit(True, REPORT))
     assert "1,200 domains were checked 1m ago; 1 of them have findings." in page
-    assert "&lt;b&gt;Gone&lt;/b&gt;" in page
+    assert "&lt;b&gt;Gone&lt;/b&gt; <code>mx</code>" in page
     assert '<span class="state down">gone</span>' in page
 
 

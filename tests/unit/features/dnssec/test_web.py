@@ -20,6 +20,13 @@ def test_each_signed_zone_has_a_row() -> None:
     assert "".join(status(SignedView()).html(NOW)) == ""
 
 
+def test_the_next_step_shows_commands_as_code() -> None:
+    zone = from_text("example.com.")
+    described = describe(zone, [make_key(zone)], NOW, None, NOW)
+    described["next"]["text"] = "run `rrdns dnssec ds`"
+    assert "run <code>rrdns dnssec ds</code>" in "".join(status(SignedView([described])).html(NOW))
+
+
 def test_a_zone_in_trouble_is_in_the_status() -> None:
     zone = from_text("example.com.")
     described = describe(zone, [make_key(zone)], NOW, None, NOW)

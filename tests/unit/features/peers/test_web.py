@@ -24,6 +24,11 @@ def test_the_table_has_a_row_for_each_difference() -> None:
     assert list(table([])) == []
 
 
+def test_a_trouble_shows_keys_as_code() -> None:
+    silent = SILENT._replace(trouble="check `peers`")
+    assert "check <code>peers</code>" in "".join(table([document(silent)]))
+
+
 def test_one_state_of_three_is_1() -> None:
     rows = {labels[1]: value for labels, value in metrics([SILENT])[0].samples()}
     assert rows == {"same": 0, "differs": 0, "silent": 1}
