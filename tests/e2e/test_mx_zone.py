@@ -62,6 +62,17 @@ async def enable_dnssec(server):
     await server.reload()
 
 
+async def sign_with_new_key(zone):
+    first, second = zone.site.servers
+    await enable_dnssec(first)
+    shutil.copytree(first.root / KEYS, second.root / KEYS, dirs_exist_ok=True)
+    await enable_dnssec(second)
+    await assert_resolves(zone.site, is_secure=False)
+    printed = json.loads(await first.run("dnssec", "ds", "example.com", "--json"))
+    await zone.register(f"{delegation()}example.com. DS {printed['records'][0]['value']}\n")
+    await assert_resolves(zone.site, is_secure=True)
+
+
 async def key_rows(site):
     """Return our answer and the provider's, for each `key` row of `rrdns compare OLD-SERVER`."""
     report = json.loads(await site.servers[0].run("compare", HOSTER[0], "--json", exit_code=1))
@@ -113,9 +124,6 @@ async def go_back(zone, kept_ds, *, has_new_key):
     await zone.register(TO_PROVIDER + kept_ds)
     await assert_resolves(site, is_secure=bool(kept_ds))
     await assert_serves_customer(site)
-    # This is what a second attempt would begin with.
-    assert {"ns-foreign", "no-notification"} <= await findings(site)
-    await site.until(lambda status: status["delegation"]["state"] == "broken", "the alarm")
     # 5; the parent's server stands for the customer's new provider.
     await zone.register_customers(
         "".join(f"customer.test. MX {n}0 {host}.\n" for n, host in enumerate(HOSTS, 1))
@@ -162,7 +170,7 @@ async def test_a_live_zone_moves_to_rrdns_and_back(tmp_path, dnssec):
         ds = (tmp_path / "dsset-example.com.").read_text()
     async with mx_zone(tmp_path, hosted, TO_PROVIDER + ds) as zone:
         site = zone.site
-        first, second = site.servers
+        first = site.servers[0]
         # Steps 1 to 3. Like most providers' exports, this one has no signatures.
         assert "remove the DS record and wait for its TTL" in zone.import_zone(LIVE_ZONE)
         await zone.start()
@@ -195,15 +203,40 @@ async def test_a_live_zone_moves_to_rrdns_and_back(tmp_path, dnssec):
         await zone.register_customers(customer("customer.test"))
         await assert_serves_customer(site)
         if dnssec == "new key":
-            await enable_dnssec(first)
-            shutil.copytree(first.root / KEYS, second.root / KEYS, dirs_exist_ok=True)
-            await enable_dnssec(second)
-            await assert_resolves(site, is_secure=False)
-            printed = json.loads(await first.run("dnssec", "ds", "example.com", "--json"))
-            await zone.register(f"{delegation()}example.com. DS {printed['records'][0]['value']}\n")
-            await assert_resolves(site, is_secure=True)
+            await sign_with_new_key(zone)
         await assert_fails_over(zone, "filter2", "filter3")
         await go_back(zone, ds, has_new_key=dnssec == "new key")
+
+
+async def test_the_way_back_to_a_provider_that_does_not_sign_and_a_second_attempt(tmp_path):
+    async with mx_zone(tmp_path, LIVE_ZONE, TO_PROVIDER) as zone:
+        site = zone.site
+        zone.import_zone(LIVE_ZONE)
+        await zone.start()
+        await zone.register(delegation())
+        await sign_with_new_key(zone)
+
+        # Steps 1 to 4 of the way back.
+        alerts = [server.config.pop("alerts") for server in site.servers]
+        for server in site.servers:
+            await server.reload()
+        assert [theirs for _, theirs in await key_rows(site)] == ["nothing"]
+        await zone.register(delegation())
+        await assert_resolves(site, is_secure=False)
+        await zone.register(TO_PROVIDER)
+        await assert_resolves(site, is_secure=False)
+
+        # The second attempt; with `alerts`, this state would page.
+        await site.until(lambda status: status["delegation"]["state"] == "broken", "the alarm")
+        assert await findings(site) == {"ns-foreign", "ns-missing", "no-notification"}
+        await zone.register(delegation())
+        await asyncio.to_thread(site.resolver.flush)
+        await site.until(lambda status: status["delegation"]["state"] == "ok", "the delegation")
+        assert await findings(site) == {"no-notification"}
+        for server, section in zip(site.servers, alerts, strict=True):
+            server.config["alerts"] = section
+            await server.reload()
+        await assert_resolves(site, is_secure=False)
 
 
 async def test_a_new_domain_goes_live(tmp_path):
@@ -219,12 +252,17 @@ async def test_a_new_domain_goes_live(tmp_path):
         await site.until(lambda status: status["delegation"]["state"] == "ok", "the delegation")
         site.critical.clear()
         for server, settings in zip(site.servers, later, strict=True):
-            server.config |= settings
+            # This network has no notification relay.
+            server.config |= settings | {"alerts": {"command": settings["alerts"]["command"]}}
             server.path.write_text(json.dumps(server.config))
             assert "eicar" in (await server.run("probe", "192.0.2.11")).lower()
         for server in site.servers:
             await server.reload()
         await assert_resolves(site, is_secure=False, names=NEW_NAMES)
+        for server in site.servers:
+            await server.run("alerts", "--test")
+            assert len(server.pages) == 1
+            (server.root / "pages").write_text("")
         await zone.register_customers(customer("customer.test"))
         await assert_serves_customer(site)
         await assert_fails_over(zone, "filter2")

@@ -547,9 +547,23 @@ async def add_and_remove_server_of_zone(zone: MxZone) -> None:
         await _apply(site, server)
 
 
+def _allowed_by_spf(site: Installation) -> set[str]:
+    """Return the IPv4 addresses that may send the test messages, once all TTLs have passed."""
+    site.resolver.flush()
+    (record,) = site.resolver.ask("monitor.example.com", "TXT").values
+    by_name = (site.resolver.addresses(name, "A") for name in re.findall(r" a:(\S+)", record))
+    return set(re.findall(r" ip4:(\S+)", record)).union(*by_name)
+
+
 async def renumber_server_of_zone(zone: MxZone, alerts: dict) -> None:
     """Follow the last list in docs/other-servers.md; `alerts` is the new machine's section."""
     site, old, new = zone.site, zone.site.servers[1], zone.site.spare
+    # 1
+    both = f"ip4:{SERVERS['ns2']} ip4:{SPARE['ns3']}"
+    for server in site.servers:
+        (spf,) = (each for each in _zone_of(server)["records"]["monitor"] if each["type"] == "TXT")
+        spf["values"] = [spf["values"][0].replace("-all", f"{both} -all")]
+        await _apply(site, server)
     # 2 and 3
     _write_hosted_zone(new, "ns1", "ns2")
     await _add_spare(site, lambda one: _zone_of(one)["nameservers"]["ns2"].append(SPARE["ns3"]))
@@ -564,6 +578,7 @@ async def renumber_server_of_zone(zone: MxZone, alerts: dict) -> None:
         _zone_of(server)["nameservers"]["ns2"].remove(SERVERS["ns2"])
         server.config["peers"]["servers"].remove(SERVERS["ns2"])
         await _apply(site, server)
+    assert await asyncio.to_thread(_allowed_by_spf, site) == {*(SERVERS | SPARE).values()}
     await _drain_on_old_machine(site, old)
     # 6
     new.config["alerts"] = alerts
