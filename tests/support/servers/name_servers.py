@@ -12,7 +12,7 @@ import time
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, closing, contextmanager
 from functools import partial
-from itertools import chain
+from itertools import chain, product
 from pathlib import Path
 
 from support.machines.clock import Clock
@@ -227,6 +227,21 @@ class NameServers:
             return len(signed_answer(self._client.ask(ADDRESSES[server], zone, "DNSKEY"))[0])
         except BadAnswerError:
             return 0
+
+    def unrenewed(self, source: Host) -> list[tuple[str, str]]:
+        """Return each secondary and customer's domain whose signatures are older than a host's."""
+
+        def inception(server: str, zone: str) -> int:
+            _, signatures = signed_answer(self._client.ask(ADDRESSES[server], zone, "MX"))
+            return max(each.inception for each in signatures)
+
+        def is_renewed(server: str, zone: str) -> bool:
+            try:
+                return inception(server, zone) >= inception(source.name, zone)
+            except BadAnswerError:
+                return False
+
+        return [each for each in product(SECONDARIES, self.customers) if not is_renewed(*each)]
 
     def faults(self, server: str) -> Iterator[str]:
         """Describe a server's answers that are stale, or would not validate until the next jump."""
