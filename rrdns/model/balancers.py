@@ -14,14 +14,15 @@ from rrdns.model.targets import Family
 def balancers(hosts: Sequence[Host]) -> frozenset[tuple[str, str]]:
     """Return `Member.node` and `Member.role` of the hosts whose own addresses are a load balancer.
 
-    Such a host has a fallback, or shares its only address with another. Any other host with its own
-    addresses, such as a backup MX, counts as a node. So do all of them if no host uses a node.
+    Such a host has a fallback, or shares its only address with another, unless the nodes fail over
+    to that address. Any other host with its own addresses, such as a backup MX, counts as a node.
+    So do all of them if no host uses a node.
     """
     listing = [host for host in hosts if _has_own_addresses(host)]
     if len(listing) == len(hosts):
         return frozenset()
     uses = Counter(member.target.address for host in listing for member in host.members)
-    # What replaces the failed nodes is a standby, however many names it has.
+    # The nodes fail over to a standby filter, not to a balancer, even if several hosts list it.
     fallbacks = {host.fallback for host in hosts if not _has_own_addresses(host)}
     standbys = (member for host in listing if host.name in fallbacks for member in host.members)
     shared = {address for address, count in uses.items() if count > 1}

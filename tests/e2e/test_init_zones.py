@@ -251,7 +251,8 @@ def test_mail_arrives_as_before_or_init_warns(lab, name, tmp_path):
     with lab.published(zone, shape.records):
         lab.deliver(zone)
         done = rrdns("init", zone, "--json", "--resolver", INSIDE, *options, prefix=prefix)
-    plan, last_query = json.loads(done.stdout), int(time.time())
+    last_query_second = int(time.time())
+    plan = json.loads(done.stdout)
     assert len(plan["warnings"]) == len(shape.warnings), plan["warnings"]
     for warning, words in zip(plan["warnings"], shape.warnings, strict=True):
         assert words in warning
@@ -268,7 +269,7 @@ def test_mail_arrives_as_before_or_init_warns(lab, name, tmp_path):
         return json.loads(rrdns("-c", str(path), command, "--json", prefix=prefix).stdout)
 
     # Unbound keeps a record with a TTL of 0 until the end of the second.
-    wait_until(lambda: int(time.time()) > last_query, DEADLINE_SECONDS, "empty caches")
+    wait_until(lambda: int(time.time()) > last_query_second, DEADLINE_SECONDS, "empty caches")
     with lab.published(zone, changed(zone, shape.records, plan)), serving(path, prefix=prefix):
         assert {host: lab.addresses(f"{host}.{zone}") for host in shape.answers} == shape.answers
         assert {lab.deliver(zone) for _ in range(4)} <= shape.answers["mx1"]

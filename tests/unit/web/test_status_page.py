@@ -245,8 +245,8 @@ def test_commands_are_shown_as_code():
     down = state(Verdict.DOWN, ProbeResult(Reason.REJECTED, "banner", 554, text, {}))
     place = Place("server1", "primary", "192.0.2.11", 25)
     history = History([Event(Subject(Kind.OUTAGE, place), UNIX_NOW - 60, UNIX_NOW, text)], {})
-    states, mx1 = {one.target.key: down}, host("mx1.example.com.", one)
-    view = make_view(mx1, states=states, features=(feature,), history=history)
+    mx1 = host("mx1.example.com.", one)
+    view = make_view(mx1, states={one.target.key: down}, features=(feature,), history=history)
     html = "said `no&#x27; &lt;b&gt;; run <code>rrdns node reset &lt;one&gt;</code>"
     # In the summary, the banner, the list of nodes and the recent events.
     assert render(view).count(html) == 4
