@@ -1,15 +1,19 @@
 """Tests the warnings about records that are valid but would break mail delivery."""
 
 from dataclasses import replace
+from unittest.mock import patch
 
 import pytest
+from support.worlds.configurations import BASE
 from support.worlds.reports import make_report, said
 from support.worlds.snapshots import contents, host
 
+from rrdns.config.files.loader import load
 from rrdns.config.lint import ADDRESS, ALIAS, NOTHING, OUTSIDE, UNKNOWN, ServedNames, lint
 from rrdns.config.zones import BuiltContents
 from rrdns.model.hosts import Node
 from rrdns.model.names import from_text
+from rrdns.model.similar_names import near_names
 from rrdns.model.zones import Contents, Profile, Zone
 
 APEX = from_text("example.com.")
@@ -204,10 +208,71 @@ def test_mail_that_is_not_meant_for_the_filter_gets_no_warning(owner):
     outside = f"{TWO_SERVERS}{owner} MX 10 mx.other.test.\n"
     assert findings(outside) == [f"info: {BYPASS}"]
     assert findings(outside, failed=True) == []
-    assert findings(f"{TWO_SERVERS}{owner} MX 10 lists\nlists A 192.0.2.99\n") == []
     assert findings(f"{outside}{owner} MX 5 MX1.example.com.\n") == [f"warning: {BYPASS}"]
 
 
 def test_a_profiles_mail_is_always_meant_for_the_filter():
     profile = f"{TWO_SERVERS}@ MX 10 mx.other.test.\n"
     assert findings(MX + TWO_SERVERS, profile=profile) == [f"warning: {BYPASS}", ONE_MX]
+
+
+@pytest.mark.parametrize(("owner", "expected"), [("@", [ONE_MX]), ("lists", [])])
+def test_a_single_static_mx_gets_a_warning_only_at_the_apex(owner, expected):
+    assert findings(f"{TWO_SERVERS}{owner} MX 10 mx1.lists\nmx1.lists A 192.0.2.99\n") == expected
+
+
+@pytest.mark.parametrize("owner", ["@", "sales"])
+@pytest.mark.parametrize(
+    "name", ["mx1.exmaple.com.", "MX2.Example.CON.", "mx1.example.net.", "mx1.example.", "mx2."]
+)
+def test_a_host_with_a_mistyped_domain_gets_a_warning(owner, name):
+    bypass = BYPASS.replace("mx.other.test.", name.lower())
+    assert findings(f"{TWO_SERVERS}{owner} MX 10 {name}\n") == [f"warning: {bypass}", ONE_MX]
+
+
+@pytest.mark.parametrize("owner", ["@", "bounce"])
+@pytest.mark.parametrize("name", ["mx1.provider.com.", "mx1.sub.example.com.", "mx.example.co."])
+def test_another_server_may_be_named_like_a_host(owner, name):
+    bypass = BYPASS.replace("mx.other.test.", name)
+    assert findings(f"{NAMES}{TWO_SERVERS}{owner} MX 10 {name}\n") == [f"info: {bypass}"]
+
+
+def zone_with_mx(apex, owner, exchange, hosts=""):
+    return f"""\
+  {apex}:
+    nameservers: {{ns1.example.com: [], ns1.example.net: []}}
+    hosts: {{{hosts}}}
+    records: {{"{owner}": {{type: MX, value: 10 {exchange}}}}}
+"""
+
+
+def bypassing(directory, *zones):
+    """Load BASE with more zones; return the MX names with a warning that they miss the filter."""
+    path = directory / "rrdns.yaml"
+    path.write_text(BASE + "".join(zones))
+    warnings = (each.message for each in load(path).problems if each.severity == "warning")
+    return [message.split()[0] for message in warnings if "bypasses the filter" in message]
+
+
+@pytest.mark.parametrize(
+    ("owner", "exchange", "is_reported"),
+    [
+        ("@", "in.old-filter.test.", True),
+        ("@", ".", False),
+        ("bounce", "mx1.provider.test.", False),
+        ("sales", "mx1.exampel.com.", True),
+    ],
+)
+def test_the_mx_records_of_a_zone_without_hosts(tmp_path, owner, exchange, is_reported):
+    found = bypassing(tmp_path, zone_with_mx("shop.test", owner, exchange))
+    assert found == ([exchange] if is_reported else [])
+
+
+def test_typos_are_found_among_many_zones_without_comparing_all_pairs(tmp_path):
+    mx1 = "mx1: {role: primary}"
+    zones = [zone_with_mx(f"shop{n}.test", "@", f"mx1.t{n}.provider.com.", mx1) for n in range(100)]
+    own = zone_with_mx("bakery.test", "@", "mx1.vakery.test.", mx1)
+    other = zone_with_mx("dairy.test", "sales", "mx1.shop57.tset.")
+    with patch("rrdns.config.lint.near_names", wraps=near_names) as compare:
+        assert bypassing(tmp_path, *zones, own, other) == ["mx1.vakery.test.", "mx1.shop57.tset."]
+    assert max(len(call.args[1]) for call in compare.call_args_list) < 10
