@@ -128,3 +128,15 @@ def test_a_dkim_key_with_stray_text_is_noted(value, is_damaged):
     assert [each.split(":")[0] for each in messages] == [
         "receivers cannot read this DKIM key"
     ] * is_damaged
+
+
+@pytest.mark.parametrize("text", ["tier:2", "tier 2", "pool=west", "192.0.2.2", "'2001:db8::2'"])
+def test_text_that_yaml_reads_as_an_empty_role_gets_a_warning(text):
+    assert told(f"nodes: {{a: {{primary: 192.0.2.1, {text}}}}}") == [
+        "this is ignored: write `key: value`, and several addresses in [brackets]"
+    ]
+
+
+@pytest.mark.parametrize("text", ["secondary: ", "ipv6.out: null", "tier: ~", "tier2"])
+def test_an_empty_role_or_setting_gets_no_warning(text):
+    assert told(f"nodes: {{a: {{primary: 192.0.2.1, {text}}}, b: 192.0.2.2}}") == []
