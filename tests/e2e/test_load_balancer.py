@@ -214,3 +214,21 @@ def test_mail_survives_a_dead_balancer_and_only_dead_nodes_count_as_failed(site)
     wait_until(lambda: "RrdnsMostNodesDown" in site.pages(), DEADLINE_SECONDS, "a page")
     assert "most nodes have failed: 2 of 3" in site.run("status", "--check").stdout
     assert site.deliver() == {"server3"}
+
+
+def test_the_balancer_keeps_a_node_that_greets_slowly(site):
+    # Postfix waits this long for a silent resolver before it tries the next.
+    slow = "-o smtpd_delay_reject=no -o smtpd_client_restrictions=sleep,5"
+    node = site.nodes["server2"]
+    node.kill()
+    (master_cf,) = node.directory.rglob("master.cf")
+    master_cf.write_text(master_cf.read_text().replace("=haproxy", f"=haproxy {slow}"))
+    node.start()
+
+    def has_passed_slowly():
+        rows = csv.DictReader(site.ask_haproxy("show stat").splitlines())
+        passed = (row for row in rows if row["check_status"].endswith("L7OK"))
+        return any(int(row["check_duration"] or 0) > 4000 for row in passed)
+
+    wait_until(has_passed_slowly, DEADLINE_SECONDS, "a slow check passes")
+    site.until_in_use(*NODES)
