@@ -53,6 +53,16 @@ def demo(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Demo]:
             program.kill()
 
 
+def _assert_each_query_rotates(dig: Dig) -> None:
+    orders = [list(dig("mx1.example.com", "A").values) for _ in range(20)]
+    assert len(orders[0]) == 3
+    assert orders[1:] == [[*rest, first] for first, *rest in orders[:-1]]
+
+
+def test_each_query_shows_the_next_order(demo: Demo) -> None:
+    _assert_each_query_rotates(Dig("127.0.0.1", 5300, demo.inside.command()))
+
+
 def test_stopping_a_demo_node_changes_the_answers(demo: Demo) -> None:
     dig = Dig("127.0.0.1", 5300, demo.inside.command())
     assert dig.addresses("mx1.example.com") == PRIMARIES
@@ -151,6 +161,7 @@ def test_the_readme_configuration_is_served_by_its_commands(tmp_path: Path) -> N
             dig = Dig("127.0.0.1", 5300, inside.command())
             exchanges = [value.split()[1] for value in dig("customer.test", "MX").values]
             assert [len(dig.addresses(name)) for name in exchanges] == [3, 3, 3, 3]
+            _assert_each_query_rotates(dig)
 
 
 def test_ctrl_c_ends_the_demo_and_all_of_it(demo: Demo) -> None:
