@@ -21,7 +21,7 @@ def key_changes(old: Mapping[Holder, Signed], new: Mapping[Holder, Signed]) -> I
     kinds = {
         "signed": [f"{name} (key {now[name]})" for name in now if name not in before],
         "with other keys": [
-            f"{name} (key {now[name]}, so far {before[name]})"
+            f"{name} (key {now[name]}, previously {before[name]})"
             for name in now
             if before.get(name, now[name]) != now[name]
         ],

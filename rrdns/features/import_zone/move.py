@@ -79,8 +79,8 @@ def plan_move(
     if is_pool:
         if not named and not is_one_cluster(zones, [*hosts]):
             raise RrdnsError(
-                f"--pool would mix the hosts of several zones ({', '.join(map(to_text, hosts))}):"
-                " name those of your filtering nodes with --host"
+                f"--pool cannot tell whether the hosts {', '.join(map(to_text, hosts))} are one"
+                " cluster: name those of your filtering nodes with --host"
             )
         if not has_separate_groups(zones, [*hosts]):
             hosts = _pooled(zones, hosts)

@@ -43,6 +43,12 @@ def test_the_referral_is_compared_with_the_zone(changes, results):
     assert summary(judge_zone(ZONE, ObservedZone(parent, (FIRST, SECOND)))) == results
 
 
+def test_a_name_server_that_the_parent_does_not_list_cannot_replace_ipv4_glue():
+    referral = Referral(APEX, frozenset({NS1}), {NS1: frozenset({"2001:db8::1"})})
+    observed = ObservedZone(Parent((referral,)), (FIRST, SECOND))
+    assert summary(judge_zone(ZONE, observed)) == ["warning ns-missing", "error glue"]
+
+
 def test_one_outdated_server_of_the_parent_is_a_finding():
     parent = Parent((REFERRAL, Referral(APEX)))
     (finding,) = report_of(judge_zone(ZONE, ObservedZone(parent))).findings

@@ -27,7 +27,7 @@ def test_signed_zones_and_new_keys_are_reported() -> None:
     assert list(key_changes(old, dict(old))) == []
     assert list(key_changes(old, new)) == [
         f"dnssec: signed: profile:mail (key {of_profile.tag})",
-        f"dnssec: with other keys: a.test (key {new_key.tag}, so far {old_key.tag})",
+        f"dnssec: with other keys: a.test (key {new_key.tag}, previously {old_key.tag})",
         "dnssec: no longer signed: b.test",
     ]
 

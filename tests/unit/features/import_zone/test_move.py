@@ -66,7 +66,7 @@ def test_refusals(text, options, message):
 
 def test_a_pool_across_zones_needs_named_hosts():
     other = zone("@ MX 10 mail\nmail A 192.0.2.3\n", "example.org.")
-    with pytest.raises(RrdnsError, match="several zones"):
+    with pytest.raises(RrdnsError, match=r"cannot tell whether .* are one cluster"):
         move(HOSTS, other, is_pool=True)
     planned = move(ZONE, other, hosts=["mx1", "mail.example.org."], is_pool=True)
     assert last_bytes(planned) == {"mx1": [1, 3], "mail": [1, 3]}
@@ -159,10 +159,16 @@ def test_shared_ipv6_addresses_do_not_hide_a_layout():
     assert move(text, is_pool=True).hosts == move(text).hosts
 
 
+def test_shared_ipv4_addresses_do_not_hide_a_layout():
+    text = with_addresses({"mx1": [1, 2], "mx2": [1, 2]})
+    text += "".join(f"mx{mx} AAAA 2001:db8::{node}{mx}\n" for mx in (1, 2) for node in (1, 2))
+    assert move(text, is_pool=True).hosts == move(text).hosts
+
+
 @pytest.mark.parametrize("other", ["backup", "mx.lists", "mx1.lists"])
 def test_a_customer_may_add_a_numbered_host_but_no_other(other):
     text = ZONE + f"mx3 A 192.0.2.3\n{other} A 192.0.2.99\n"
     records = "@ MX 1 mx1.example.com.\n@ MX 2 mx3.example.com.\n"
     assert last_bytes(move(text, zone(records, "example.org."), is_pool=True))["mx3"] == [1, 2, 3]
-    with pytest.raises(RrdnsError, match="several zones"):
+    with pytest.raises(RrdnsError, match=r"cannot tell whether .* are one cluster"):
         move(text, zone(records.replace("mx3", other), "example.org."), is_pool=True)
