@@ -1,6 +1,6 @@
-"""Finds "did you mean" suggestions for a misspelled name."""
+"""Recognises misspelled names, and finds "did you mean" suggestions for them."""
 
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable
 
 
 def near_names(word: str, names: Iterable[str], count: int = 1, likeness: float = 0.6) -> list[str]:
@@ -9,3 +9,26 @@ def near_names(word: str, names: Iterable[str], count: int = 1, likeness: float 
     from difflib import get_close_matches
 
     return get_close_matches(word, [*names], count, likeness)
+
+
+def is_mistyped(name: str, hosts: Collection[str]) -> bool:
+    """Return whether an absolute name looks like one of `hosts`, cut short or with a typo."""
+    if any(host.startswith(name) for host in hosts):
+        return True
+    return any(not _has_another_word(name, host) for host in near_names(name, hosts, 3, 0.8))
+
+
+def _has_another_word(name: str, host: str) -> bool:
+    """Return whether a label below the top-level domain differs in more than two characters.
+
+    The names of unrelated providers can be alike as a whole, because both have `mx1` and `com`.
+    """
+    from difflib import SequenceMatcher
+
+    if name.count(".") != host.count("."):
+        return False
+    for one, other in zip(name.split(".")[:-2], host.split(".")[:-2], strict=True):
+        shared = sum(block.size for block in SequenceMatcher(a=one, b=other).get_matching_blocks())
+        if max(len(one), len(other)) - shared > 2:
+            return True
+    return False

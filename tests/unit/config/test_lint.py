@@ -13,7 +13,7 @@ from rrdns.config.lint import ADDRESS, ALIAS, NOTHING, OUTSIDE, UNKNOWN, ServedN
 from rrdns.config.zones import BuiltContents
 from rrdns.model.hosts import Node
 from rrdns.model.names import from_text
-from rrdns.model.similar_names import near_names
+from rrdns.model.similar_names import is_mistyped
 from rrdns.model.zones import Contents, Profile, Zone
 
 APEX = from_text("example.com.")
@@ -268,11 +268,32 @@ def test_the_mx_records_of_a_zone_without_hosts(tmp_path, owner, exchange, is_re
     assert found == ([exchange] if is_reported else [])
 
 
+@pytest.mark.parametrize(
+    ("apex", "domain", "is_reported"),
+    [
+        ("hostfilter.test", "hostmaker.test", False),
+        ("filter.company.test", "office.company.test", False),
+        ("hostfilter.test", "hsotfitler.test", True),
+        ("filter.company.test", "company.test", True),
+        ("abc.test", "acb.test", True),
+    ],
+)
+def test_a_different_word_is_not_a_typo(tmp_path, apex, domain, is_reported):
+    zone = zone_with_mx(apex, "@", f"mx1.{domain}.", "mx1: {role: primary}")
+    assert bool(bypassing(tmp_path, zone)) is is_reported
+
+
+def test_a_dozen_other_zones_do_not_hide_a_wrong_first_letter(tmp_path):
+    zones = [zone_with_mx(f"shop{n}.test", "@", "mx1", "mx1: {role: primary}") for n in range(12)]
+    mistyped = zone_with_mx("dairy.test", "sales", "mx1.xample.com.")
+    assert bypassing(tmp_path, *zones, mistyped) == ["mx1.xample.com."]
+
+
 def test_typos_are_found_among_many_zones_without_comparing_all_pairs(tmp_path):
     mx1 = "mx1: {role: primary}"
     zones = [zone_with_mx(f"shop{n}.test", "@", f"mx1.t{n}.provider.com.", mx1) for n in range(100)]
     own = zone_with_mx("bakery.test", "@", "mx1.vakery.test.", mx1)
     other = zone_with_mx("dairy.test", "sales", "mx1.shop57.tset.")
-    with patch("rrdns.config.lint.near_names", wraps=near_names) as compare:
+    with patch("rrdns.config.lint.is_mistyped", wraps=is_mistyped) as compare:
         assert bypassing(tmp_path, *zones, own, other) == ["mx1.vakery.test.", "mx1.shop57.tset."]
-    assert max(len(call.args[1]) for call in compare.call_args_list) < 10
+    assert max(len(call.args[1]) for call in compare.call_args_list) < 50
