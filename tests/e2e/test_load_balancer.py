@@ -90,6 +90,8 @@ class Site:
         config["health"]["transaction"] |= {"interval": "2s", "samples": ["gtube"]}
         for host in config["zones"]["example.com"]["hosts"].values():
             host["ttl"] = 1
+        exempt = re.search(r"`(\[.*BALANCER\])`", PAGE.read_text())[1]
+        config["limits"] = {"exempt": yaml.safe_load(exempt.replace("BALANCER", BALANCER))}
         config["server"] = {"control": str(self.control.path), "state_directory": None}
         config["alerts"] = {"command": ["/bin/sh", "-c", 'cat >> "$0"', str(self.root / "alerts")]}
         (self.root / "alerts").touch()

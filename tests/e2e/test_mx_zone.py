@@ -10,10 +10,11 @@ import time
 
 import pytest
 from support.machines.programs import require_program
-from support.servers.go_live import SERVERS, block, list_lengths
+from support.servers.go_live import RESOLVER, SERVERS, block, list_lengths
 from support.servers.mx_zone import LIVE_ZONE, PAGE, TO_PROVIDER, customer, delegation, mx_zone
 from support.servers.signed_root import sign
 from support.servers.small_internet import HOSTER
+from support.waiting import until
 from support.wire.metrics_page import samples_of
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(900)]
@@ -42,6 +43,10 @@ async def assert_resolves(site, *, is_secure, names=LIVE_NAMES):
             await asyncio.to_thread(site.resolver.flush)
         replies = await asyncio.to_thread(site.resolver.ask_all, names)
         assert [reply.text for reply in replies if not reply.values] == []
+        if "monitor_delegation" not in site.servers[0].config:
+            # Without the monitor's state, no alert about the delegation can become due.
+            await site.until(lambda status: not status.get("delegation"), "the monitor's end")
+            continue
         # A finding needs two whole rounds of checks.
         for _ in range(3):
             now = time.time()
@@ -53,7 +58,8 @@ async def assert_resolves(site, *, is_secure, names=LIVE_NAMES):
 
 
 async def findings(site):
-    report = json.loads(await site.servers[0].run("doctor", "--json", exit_code=1))
+    words = ("doctor", "--json", "--resolver", RESOLVER)
+    report = json.loads(await site.servers[0].run(*words, exit_code=1))
     return {each["code"] for each in report["findings"]}
 
 
@@ -106,13 +112,17 @@ async def assert_serves_customer(site):
     assert sorted(reply.values) == [f"{n}0 {host}." for n, host in enumerate(HOSTS, 1)]
 
 
+async def comment_out(site, key):
+    for server in site.servers:
+        del server.config[key]
+        await server.reload()
+
+
 async def go_back(zone, kept_ds, *, has_new_key):
     """Follow "The way back"; the comments give the numbers of its steps."""
     site = zone.site
     # 1; the provider's zone is still up to date.
-    for server in site.servers:
-        del server.config["alerts"]
-        await server.reload()
+    await comment_out(site, "monitor_delegation")
     # 3
     if has_new_key:
         await assert_keys_differ(site)
@@ -124,11 +134,17 @@ async def go_back(zone, kept_ds, *, has_new_key):
     await zone.register(TO_PROVIDER + kept_ds)
     await assert_resolves(site, is_secure=bool(kept_ds))
     await assert_serves_customer(site)
+    # The customer still depends on rrdns, so an outage must page.
+    await site.switch_off()
+    await until(lambda: all(server.pages for server in site.servers), "a page")
+    assert [page for page in site.pages if "delegat" in page] == []
     # 5; the parent's server stands for the customer's new provider.
     await zone.register_customers(
         "".join(f"customer.test. MX {n}0 {host}.\n" for n, host in enumerate(HOSTS, 1))
     )
     # 6
+    await comment_out(site, "alerts")
+    # 7
     for server in site.servers:
         await server.power_off()
     await assert_serves_customer(site)
@@ -159,7 +175,7 @@ async def assert_fails_over(zone, *others):
 
 
 def test_the_page_has_the_steps_that_these_tests_follow():
-    assert list_lengths(PAGE) == [3, 3, 5, 3, 3, 3, 5, 6, 6]
+    assert list_lengths(PAGE) == [3, 3, 5, 3, 3, 3, 5, 6, 7]
 
 
 @pytest.mark.parametrize("dnssec", ["unsigned", "old key", "new key"])
@@ -216,25 +232,23 @@ async def test_the_way_back_to_a_provider_that_does_not_sign_and_a_second_attemp
         await zone.register(delegation())
         await sign_with_new_key(zone)
 
-        # Steps 1 to 4 of the way back.
-        alerts = [server.config.pop("alerts") for server in site.servers]
-        for server in site.servers:
-            await server.reload()
+        # Steps 1 to 6 of the way back, without customers.
+        complete = [server.config.copy() for server in site.servers]
+        await comment_out(site, "monitor_delegation")
         assert [theirs for _, theirs in await key_rows(site)] == ["nothing"]
         await zone.register(delegation())
         await assert_resolves(site, is_secure=False)
         await zone.register(TO_PROVIDER)
         await assert_resolves(site, is_secure=False)
+        await comment_out(site, "alerts")
 
-        # The second attempt; with `alerts`, this state would page.
-        await site.until(lambda status: status["delegation"]["state"] == "broken", "the alarm")
+        # The second attempt.
         assert await findings(site) == {"ns-foreign", "ns-missing", "no-notification"}
         await zone.register(delegation())
         await asyncio.to_thread(site.resolver.flush)
-        await site.until(lambda status: status["delegation"]["state"] == "ok", "the delegation")
         assert await findings(site) == {"no-notification"}
-        for server, section in zip(site.servers, alerts, strict=True):
-            server.config["alerts"] = section
+        for server, config in zip(site.servers, complete, strict=True):
+            server.config = config
             await server.reload()
         await assert_resolves(site, is_secure=False)
 
@@ -247,6 +261,8 @@ async def test_a_new_domain_goes_live(tmp_path):
             {key: server.config.pop(key) for key in ("alerts", "health")} for server in site.servers
         ]
         await zone.start()
+        await site.until(lambda status: status["delegation"]["unresolved"], "unresolved names")
+        assert "Mail does not flow" in await site.servers[0].run("status", "--check", exit_code=2)
         await zone.register(delegation())
         await asyncio.to_thread(site.resolver.flush)
         await site.until(lambda status: status["delegation"]["state"] == "ok", "the delegation")

@@ -522,7 +522,7 @@ async def add_and_remove_server_of_zone(zone: MxZone) -> None:
         _zone_of(server)["nameservers"]["ns3"] = []
         server.config["profiles"]["default"]["nameservers"].append("ns3.example.com")
         server.config["domains"].append({"zone_files": "*.zone"})
-        _write_hosted_zone(server, "ns1", "ns2", "ns3")
+        _write_hosted_zone(server, "ns1", "ns3")
 
     for server in site.servers:
         _zone_of(server)["records"]["ns3"] = {"type": "A", "value": SPARE["ns3"]}
@@ -558,6 +558,15 @@ def _allowed_by_spf(site: Installation) -> set[str]:
 async def renumber_server_of_zone(zone: MxZone, alerts: dict) -> None:
     """Follow the last list in docs/other-servers.md; `alerts` is the new machine's section."""
     site, old, new = zone.site, zone.site.servers[1], zone.site.spare
+    # Begin as with a server that was added later, whose address is in `records`.
+    for server in site.servers:
+        _zone_of(server)["nameservers"]["ns2"] = []
+        _zone_of(server)["records"]["ns2"] = {"type": "A", "value": SERVERS["ns2"]}
+
+    def list_both(server: NameServer) -> None:
+        _zone_of(server)["nameservers"]["ns2"] = [SERVERS["ns2"], SPARE["ns3"]]
+        del _zone_of(server)["records"]["ns2"]
+
     # 1
     both = f"ip4:{SERVERS['ns2']} ip4:{SPARE['ns3']}"
     for server in site.servers:
@@ -566,7 +575,7 @@ async def renumber_server_of_zone(zone: MxZone, alerts: dict) -> None:
         await _apply(site, server)
     # 2 and 3
     _write_hosted_zone(new, "ns1", "ns2")
-    await _add_spare(site, lambda one: _zone_of(one)["nameservers"]["ns2"].append(SPARE["ns3"]))
+    await _add_spare(site, list_both)
     # 4
     del old.config["alerts"]
     await _apply(site, old)
