@@ -19,16 +19,14 @@ def is_mistyped(name: str, hosts: Collection[str]) -> bool:
 
 
 def _has_another_word(name: str, host: str) -> bool:
-    """Return whether a label below the top-level domain differs in more than two characters.
+    """Return whether labels below the TLD were replaced, changing more than two characters.
 
     The names of unrelated providers can be alike as a whole, because both have `mx1` and `com`.
     """
     from difflib import SequenceMatcher
 
-    if name.count(".") != host.count("."):
-        return False
-    for one, other in zip(name.split(".")[:-2], host.split(".")[:-2], strict=True):
-        shared = sum(block.size for block in SequenceMatcher(a=one, b=other).get_matching_blocks())
-        if max(len(one), len(other)) - shared > 2:
-            return True
-    return False
+    written, meant = name.split(".")[:-2], host.split(".")[:-2]
+    new = "".join(label for label in written if label not in meant)
+    old = "".join(label for label in meant if label not in written)
+    shared = sum(block.size for block in SequenceMatcher(a=new, b=old).get_matching_blocks())
+    return bool(new and old) and max(len(new), len(old)) - shared > 2

@@ -275,6 +275,8 @@ def test_the_mx_records_of_a_zone_without_hosts(tmp_path, owner, exchange, is_re
         ("filter.company.test", "office.company.test", False),
         ("hostfilter.test", "hsotfitler.test", True),
         ("filter.company.test", "company.test", True),
+        ("mailhost.test", "mail.ovh.test", False),
+        ("mailhost.test", "mail.host.test", True),
         ("abc.test", "acb.test", True),
     ],
 )
