@@ -1,6 +1,6 @@
 """Follows docs/mx-zone.md with two peers, NSD as parent and provider, and a validating Unbound.
 
-Every name resolves after every step, and no page is sent.
+Every name resolves after every step, and no step causes a page.
 """
 
 import asyncio
@@ -261,7 +261,9 @@ async def test_a_new_domain_goes_live(tmp_path):
             {key: server.config.pop(key) for key in ("alerts", "health")} for server in site.servers
         ]
         await zone.start()
-        await site.until(lambda status: status["delegation"]["unresolved"], "unresolved names")
+        await site.until(
+            lambda status: len(status["delegation"]["unresolved"]) == len(HOSTS), "unresolved names"
+        )
         assert "Mail does not flow" in await site.servers[0].run("status", "--check", exit_code=2)
         await zone.register(delegation())
         await asyncio.to_thread(site.resolver.flush)
