@@ -15,7 +15,8 @@ def is_mistyped(name: str, hosts: Collection[str]) -> bool:
     """Return whether an absolute name looks like one of `hosts`, cut short or with a typo."""
     if any(host.startswith(name) for host in hosts):
         return True
-    return any(not _has_another_word(name, host) for host in near_names(name, hosts, 3, 0.8))
+    similar = near_names(name, hosts, count=3, likeness=0.8)
+    return any(not _has_another_word(name, host) for host in similar)
 
 
 def _has_another_word(name: str, host: str) -> bool:
