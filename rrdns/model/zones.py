@@ -12,7 +12,7 @@ from functools import cached_property
 
 from rrdns.model.hosts import Host
 from rrdns.model.names import ROOT, WILDCARD, Name, Prefix, suffix_offsets
-from rrdns.model.rrtypes import SOA
+from rrdns.model.rrtypes import NS, SOA
 
 # The largest valid TTL (RFC 2181, section 8).
 MAX_TTL_SECONDS = 2**31 - 1
@@ -110,6 +110,12 @@ class Contents:
     rrsets: Mapping[Prefix, Mapping[int, RRset]]
     hosts: Mapping[Prefix, Host] = field(default_factory=dict)
     is_partial: bool = False
+
+    @property
+    def nameservers(self) -> tuple[Name, ...]:
+        """The NS names of the apex, which may have none. Unlike the RDATA, they are lowercase."""
+        rrset = self.rrsets.get(b"", {}).get(NS)
+        return () if rrset is None else tuple(rdata.lower() for rdata in rrset.rdatas)
 
     @cached_property
     def prefixes(self) -> Set[Prefix]:

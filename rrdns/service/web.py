@@ -14,7 +14,6 @@ from typing import TYPE_CHECKING, Any, TypeVar
 
 from rrdns.model.errors import StartError
 from rrdns.model.names import to_text
-from rrdns.model.rrtypes import NS
 from rrdns.model.settings import Config
 from rrdns.model.zone_map import own_zones
 from rrdns.prober.helo_name import HeloName
@@ -207,9 +206,7 @@ def _names_of(config: Config) -> Iterator[str]:
     zones = [zone.contents for zone in own_zones(config.zones).values() if zone.whole is None]
     zones += [profile.contents for profile in config.profiles.values()]
     for contents in zones:
-        apex = contents.rrsets.get(b"", {})
-        if NS in apex:
-            yield from map(to_text, apex[NS].rdatas)
+        yield from map(to_text, contents.nameservers)
 
 
 class ControlSocket(Component):

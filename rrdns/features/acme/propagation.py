@@ -20,7 +20,7 @@ from rrdns.features.peers.model import PEERS
 from rrdns.features.secondaries.model import Transfers
 from rrdns.model.endpoints import Endpoint
 from rrdns.model.names import Name, is_below, to_text
-from rrdns.model.rrtypes import AAAA, NOERROR, NS, RCODE_MNEMONICS, TXT, A
+from rrdns.model.rrtypes import AAAA, NOERROR, RCODE_MNEMONICS, TXT, A
 from rrdns.model.settings import Config
 from rrdns.model.zone_map import own_zones
 
@@ -117,7 +117,7 @@ class Propagation:
         is_public = any(each.port == _DNS_PORT for each in self._config.server.listen)
         if zone is None or not is_public or not self._added:
             return []
-        return [name.lower() for name in zone.contents.rrsets[b""][NS].rdatas]
+        return list(zone.contents.nameservers)
 
     async def _check_name_server(self, name: Name, configured: Collection[Endpoint]) -> str | None:
         """Check that a name server has the challenge records; return an error message or None.

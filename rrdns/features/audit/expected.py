@@ -8,9 +8,9 @@ from typing import NamedTuple
 from rrdns.model.host_order import in_mx_order
 from rrdns.model.hosts import Host
 from rrdns.model.names import ROOT, Name, to_text
-from rrdns.model.rrtypes import MX, NS
+from rrdns.model.rrtypes import MX
 from rrdns.model.settings import Config
-from rrdns.model.zones import Contents, Profile, Zone
+from rrdns.model.zones import Profile, Zone
 
 # The step between the expected MX preferences if the configuration has hosts but no profile.
 PREFERENCE_STEP = 10
@@ -63,7 +63,7 @@ def expected(config: Config, profile: Profile | None) -> Expected:
     }
     if profile is None:
         return Expected(exchanges_of_hosts(hosts), frozenset(ours), addresses=addresses)
-    nameservers = _nameservers(profile.contents)
+    nameservers = frozenset(profile.contents.nameservers)
     return Expected(exchanges_of(profile), frozenset(ours), nameservers, addresses)
 
 
@@ -77,13 +77,7 @@ def expected_of_zones(
 
 def expected_of_zone(zone: Zone, common: Expected) -> Expected:
     """Return the profile's expected records (`common`) with the hosted zone's own NS."""
-    return replace(common, nameservers=_nameservers(zone.contents))
-
-
-def _nameservers(contents: Contents) -> frozenset[Name]:
-    """Return the apex NS names of a zone; empty before its first transfer."""
-    rrset = contents.rrsets.get(b"", {}).get(NS)
-    return frozenset() if rrset is None else frozenset(name.lower() for name in rrset.rdatas)
+    return replace(common, nameservers=frozenset(zone.contents.nameservers))
 
 
 def exchanges_of(profile: Profile) -> tuple[Exchange, ...]:

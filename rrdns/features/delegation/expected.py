@@ -7,7 +7,7 @@ from typing import NamedTuple
 from rrdns.features.peers.model import PEERS
 from rrdns.model.endpoints import Endpoint
 from rrdns.model.names import ROOT, Name, is_below, suffix_offsets
-from rrdns.model.rrtypes import AAAA, MX, NS, A
+from rrdns.model.rrtypes import AAAA, MX, A
 from rrdns.model.settings import Config
 from rrdns.model.zone_map import own_zones
 from rrdns.model.zones import Contents, Zone
@@ -60,7 +60,7 @@ def expected(config: Config) -> Expected:
     # fallback host.
     addresses = frozenset(member.target.address for host in hosts for member in host.members)
     profiles = [profile.contents for profile in config.profiles.values()]
-    exchanges = (rdata[2:] for contents in profiles for rdata in _at_apex(contents, MX))
+    exchanges = (name for contents in profiles for name in _exchanges(contents))
     mx = {name: ExpectedMx(name) for name in exchanges if name != ROOT}
     for host in hosts:
         rrtypes = sorted({member.target.family.rrtype for member in host.members})
@@ -72,12 +72,12 @@ def expected(config: Config) -> Expected:
             PEERS.of(config).servers,
         )
     with_hosts = [zone.contents for zone in zones.values() if zone.contents.hosts]
-    needed = {*mx, *(name for each in (*with_hosts, *profiles) for name in _at_apex(each, NS))}
+    needed = {*mx, *(name for each in (*with_hosts, *profiles) for name in each.nameservers)}
     return Expected(
         tuple(
             ExpectedZone(
                 apex,
-                {name: _addresses(zones, name) for name in _at_apex(zone.contents, NS)},
+                {name: _addresses(zones, name) for name in zone.contents.nameservers},
                 tuple(host.name for host in zone.contents.hosts.values()),
                 apex in config.signed,
             )
@@ -88,9 +88,9 @@ def expected(config: Config) -> Expected:
     )
 
 
-def _at_apex(contents: Contents, rrtype: int) -> tuple[bytes, ...]:
-    rrset = contents.rrsets[b""].get(rrtype)
-    return () if rrset is None else tuple(rrset.rdatas)
+def _exchanges(contents: Contents) -> tuple[Name, ...]:
+    rrset = contents.rrsets.get(b"", {}).get(MX)
+    return () if rrset is None else tuple(rdata[2:].lower() for rdata in rrset.rdatas)
 
 
 def _addresses(zones: Mapping[Name, Zone], name: Name) -> frozenset[str]:

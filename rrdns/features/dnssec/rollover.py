@@ -15,7 +15,6 @@ from rrdns.features.dnssec.keys import Key, Timing
 from rrdns.features.dnssec.records import SHA256, SHA384, ds_rdata, wanted_at_parent
 from rrdns.model.errors import RrdnsError
 from rrdns.model.names import Name
-from rrdns.model.rrtypes import NS
 from rrdns.model.zones import Contents
 
 # The time that a DS may be in caches if its TTL is unknown.
@@ -106,8 +105,7 @@ def longest_ttl(contents: Contents) -> int:
 
 def propagation_seconds(contents: Contents) -> int:
     """Return the time for a change to reach all name servers of a zone; 0 if there is only one."""
-    servers = contents.rrsets.get(b"", {}).get(NS)
-    return PROPAGATION_SECONDS if servers is not None and len(servers.rdatas) > 1 else 0
+    return PROPAGATION_SECONDS if len(contents.nameservers) > 1 else 0
 
 
 def outdated_seconds(contents: Contents) -> int:

@@ -216,3 +216,10 @@ def test_renumbering_a_name_server_without_ipv4_does_not_page():
     zone = ExpectedZone(APEX, {NS1: frozenset({"2001:db8::1", "2001:db8::2"})})
     referral = Referral(APEX, frozenset({NS1}), {NS1: frozenset({"2001:db8::1"})})
     assert summary(judge_zone(zone, ObservedZone(Parent((referral,))))) == ["warning ns-missing"]
+
+
+@pytest.mark.parametrize("referral", [REFERRAL, Referral(APEX)])
+def test_a_zone_without_name_servers_is_corrected_before_its_parent(referral):
+    results = judge_zone(ExpectedZone(APEX, {}), ObservedZone(Parent((referral,))))
+    (finding,) = report_of(results).findings
+    assert finding.remedy == "Add `nameservers` to this zone before you change the parent zone."

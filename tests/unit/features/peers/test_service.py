@@ -140,6 +140,15 @@ async def test_without_others_the_names_of_all_servers_are_reported(stage: Stage
             await (await service.features.require("peers")).compare([])
 
 
+async def test_a_name_server_is_reported_once_however_it_is_spelled(stage: Stage) -> None:
+    stage.write(ONE, TWO, check="none")
+    zone = "  a.test: {nameservers: {NS1.example.com.: []}, hosts: {mx1: {role: primary}}}\n"
+    stage.path.write_text(stage.path.read_text().replace("zones:\n", f"zones:\n{zone}"))
+    async with stage.running() as service:
+        done = await service.override(OverrideRequest("server2", Verdict.DOWN))
+    assert done.name_servers == ("ns1.example.com", "ns2.example.com")
+
+
 async def test_a_server_that_is_away_is_reported_with_the_override(
     stage: Stage, monkeypatch: pytest.MonkeyPatch
 ) -> None:
