@@ -58,7 +58,8 @@ _OF_SERVERS = frozenset(
         *("root.hints", "root.cache", "root.zone", "root.key", "named.ca", "named.cache"),
         *("named.empty", "named.localhost", "named.loopback", "named.root", "named.rfc1912.zones"),
         *("zones.rfc1918", "bind.keys", "managed-keys.bind", "named.local", "localhost.rev"),
-        *("named_dump.db", "named.stats", "named.run", "cache.dns", "make-localhost", "PROTECTED"),
+        *("named_dump.db", "named.stats", "named.run", "make-localhost", "PROTECTED"),
+        *("cache.dns", "CACHE.DNS"),
     )
 )
 _BEGINNINGS_OF_SERVERS = ("named.conf", "dsset-", "keyset-", "README", "Makefile", "LICENSE")
