@@ -134,6 +134,24 @@ def test_doctor_names_the_fault_at_the_parent(lab: Lab, records: str, codes: set
     assert (done.returncode, report["unchecked"]) == (1 if codes else 0, unchecked)
 
 
+def test_doctor_finds_a_mistyped_name_server_of_a_profile(lab: Lab) -> None:
+    path = lab.directory / "profile.yaml"
+    path.write_text(f"""{lab.path.read_text().replace("ns1:", "NS1:")}\
+domains: [{{names: [customer.test]}}]
+profiles:
+  default:
+    nameservers: [ns1.mail.corp.test, ns2.mial.corp.test, ns.hoster, ns.lame.test]
+    mx: [10 mx1.mail.corp.test]
+""")
+    with lab.parent(CORRECT + delegation("lame")), lab.resolver():
+        done = lab.run("doctor", "--json", "-c", str(path))
+    report = json.loads(done.stdout)
+    assert [(each["subject"], each["text"]) for each in report["findings"]] == [
+        ("profiles.default", "the name server ns2.mial.corp.test has no address (NXDOMAIN)")
+    ]
+    assert (done.returncode, report["unchecked"]) == (1, [])
+
+
 def test_doctor_reports_nodes_peers_and_notifications(lab: Lab) -> None:
     path = lab.directory / "other.yaml"
     text = lab.path.read_text().replace("alerts:", "# alerts:")

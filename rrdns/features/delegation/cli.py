@@ -12,8 +12,8 @@ from rrdns.cli.options import config_option
 from rrdns.config.files.loader import load
 from rrdns.features.audit.cli import Resolver
 from rrdns.features.delegation import cli_deployment
-from rrdns.features.delegation.expected import expected
-from rrdns.features.delegation.queries import check_dns, resolvers_of
+from rrdns.features.delegation.expected import expected, other_nameservers
+from rrdns.features.delegation.queries import check_dns, check_nameservers, resolvers_of
 from rrdns.features.delegation.report import Report, SkippedCheck, document, line, report_of
 from rrdns.features.delegation.spf import check_spf
 from rrdns.model.endpoints import Endpoint
@@ -38,8 +38,9 @@ def doctor(path: str, resolver: Endpoint | None, as_json: bool) -> None:
     """Check the deployment from outside, and print a remedy for each finding.
 
     Checks the parent's NS, glue and DS records, each name server over UDP and TCP, the resolution
-    of each MX name, the SPF records above them, each node, the peers and their secret, the
-    notification channels, and whether the running server waits for a restart.
+    of the profiles' name servers and of the MX names, the SPF records above the MX names, each
+    node, the peers and their secret, the notification channels, and whether the running server
+    waits for a restart.
     Exit 0: all is well, 1: there are findings, 2: no findings, but a check could not run.
 
     \b
@@ -76,6 +77,7 @@ async def _check(path: str, config: Config, resolvers: tuple[Endpoint, ...]) -> 
     status = await asyncio.to_thread(client.status_if_running, path)
     results = await asyncio.gather(
         check_dns(wanted, resolvers, lambda zones: check_spf(zones, hosts)),
+        check_nameservers(other_nameservers(config, wanted), resolvers),
         cli_deployment.check_nodes(config, status),
         cli_deployment.check_peers(config, wanted, status),
     )

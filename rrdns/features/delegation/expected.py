@@ -4,6 +4,7 @@ from collections.abc import Mapping
 from ipaddress import ip_address
 from typing import NamedTuple
 
+from rrdns.features.audit.codes import shown
 from rrdns.features.peers.model import PEERS
 from rrdns.model.endpoints import Endpoint
 from rrdns.model.names import ROOT, Name, is_below, suffix_offsets
@@ -86,6 +87,33 @@ def expected(config: Config) -> Expected:
         ),
         tuple(mx.values()),
     )
+
+
+def other_nameservers(config: Config, checked: Expected) -> dict[Name, list[str]]:
+    """Return the NS names of mail domains that neither `checked` nor our own addresses cover.
+
+    Each name comes with the keys of the profiles and zones that list it.
+    """
+    zones = own_zones(config.zones)
+    by_key = {f"profiles.{name}": config.profiles[name].contents for name in _used_profiles(config)}
+    for apex, zone in zones.items():
+        if zone.whole is None and _exchanges(zone.contents):
+            by_key[f"zones.{shown(apex)}"] = zone.contents
+    covered = {name for zone in checked.zones for name in zone.nameservers}
+    keys: dict[Name, list[str]] = {}
+    for key, contents in by_key.items():
+        for name in contents.nameservers:
+            if name not in covered and not _addresses(zones, name):
+                keys.setdefault(name, []).append(key)
+    return keys
+
+
+def _used_profiles(config: Config) -> list[str]:
+    if config.sources.others:
+        # Only the server knows which profiles the API and the fetched lists use.
+        return sorted(config.profiles)
+    # A hosted zone has its own NS records, even if a list names it too.
+    return sorted({each.name for name, each in config.domains.items() if name not in config.zones})
 
 
 def _exchanges(contents: Contents) -> tuple[Name, ...]:

@@ -1,8 +1,8 @@
 import pytest
 
 from rrdns.config.files.loader import load
-from rrdns.features.delegation.expected import ExpectedMx, ExpectedZone, expected
-from rrdns.model.names import from_text
+from rrdns.features.delegation.expected import ExpectedMx, ExpectedZone, expected, other_nameservers
+from rrdns.model.names import from_text, to_text
 from rrdns.model.rrtypes import A
 
 CONFIGURATION = """\
@@ -56,3 +56,42 @@ def test_a_zone_may_have_no_name_servers(tmp_path, records):
     assert expected(config).zones == (
         ExpectedZone(from_text("bare.test."), {}, (from_text("mx1.bare.test."),)),
     )
+
+
+WITH_OUTSIDE_NAMES = """\
+nodes: {filter1: 192.0.2.11}
+zones:
+  example.com: {nameservers: {ns1: 192.0.2.53, ns.checked.test.: []}, hosts: {mx1: {role: primary}}}
+  mail.test:
+    nameservers: {ns: 192.0.2.53, ns.a.test.: []}
+    records: {"@": {type: MX, value: 10 mx1.example.com.}}
+  web.test: {nameservers: {ns.c.test.: []}}
+  bare.test: {records: {www: {type: A, value: 192.0.2.80}}}
+profiles:
+  default: {nameservers: [ns1.example.com, ns.checked.test, NS.A.test], mx: [10 mx1.example.com]}
+  spare: {nameservers: [ns.b.test], mx: [10 mx1.example.com]}
+"""
+ZONE_ONLY = {"ns.a.test.": ["zones.mail.test"]}
+WITH_DEFAULT = {"ns.a.test.": ["profiles.default", "zones.mail.test"]}
+WITH_ALL = WITH_DEFAULT | {"ns.b.test.": ["profiles.spare"]}
+
+
+@pytest.mark.parametrize(
+    ("domains", "keys"),
+    [
+        ("", ZONE_ONLY),
+        ("{zone_files: '*.zone'}", ZONE_ONLY),
+        ("{zone_files: '*.zone'}, {file: list}", ZONE_ONLY),
+        ("{file: list}", WITH_DEFAULT),
+        ("{api: true}", WITH_ALL),
+        ("{command: {run: [/bin/true]}}", WITH_ALL),
+    ],
+)
+def test_name_servers_are_looked_up_only_if_mail_may_depend_on_them(tmp_path, domains, keys):
+    (tmp_path / "list").write_text("shop.test\n")
+    (tmp_path / "shop.test.zone").write_text(
+        "$TTL 60\n@ SOA ns.d.test. me.d.test. 1 60 60 60 60\n@ NS ns.d.test.\n"
+    )
+    config = configure(tmp_path, f"{WITH_OUTSIDE_NAMES}domains: [{domains}]\n")
+    found = other_nameservers(config, expected(config))
+    assert {to_text(name): each for name, each in found.items()} == keys

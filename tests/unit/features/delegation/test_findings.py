@@ -3,7 +3,7 @@ import hashlib
 import pytest
 
 from rrdns.features.delegation.expected import ExpectedMx, ExpectedZone
-from rrdns.features.delegation.findings import judge_mx, judge_zone
+from rrdns.features.delegation.findings import judge_mx, judge_nameserver, judge_zone
 from rrdns.features.delegation.observed import ObservedZone, Parent, Referral, Resolution, Server
 from rrdns.features.delegation.report import Delegation, report_of
 from rrdns.model.names import from_text
@@ -223,3 +223,16 @@ def test_a_zone_without_name_servers_is_corrected_before_its_parent(referral):
     results = judge_zone(ExpectedZone(APEX, {}), ObservedZone(Parent((referral,))))
     (finding,) = report_of(results).findings
     assert finding.remedy == "Add `nameservers` to this zone before you change the parent zone."
+
+
+def test_a_wrong_name_server_is_one_finding_for_all_who_list_it():
+    keys = ["profiles.default", "zones.a.test"]
+    (finding,) = judge_nameserver(NS2, keys, Resolution(failure="NXDOMAIN"))
+    assert finding[:4] == (
+        "ns-no-address",
+        "profiles.default",
+        "the name server ns.b.test has no address (NXDOMAIN)",
+        "Correct the name in `profiles.default.nameservers`, `zones.a.test.nameservers`, or publish"
+        " its address.",
+    )
+    assert not list(judge_nameserver(NS2, keys, Resolution(ADDRESSES)))

@@ -80,3 +80,35 @@ async def test_keys_are_fetched_for_a_published_or_cached_ds_record(monkeypatch,
     zone = ExpectedZone(from_text("mail.test."), {})
     server = await queries._query_server(zone, from_text("ns.test."), "127.0.0.1", Parent((), **ds))
     assert server.dnskeys == keys
+
+
+async def without_address(resolver, *names):
+    keys = {from_text(name): [name] for name in names}
+    return [each.subject for each in await queries.check_nameservers(keys, (resolver.endpoint,))]
+
+
+async def test_only_a_negative_answer_faults_a_name_server(monkeypatch):
+    with fake_resolver("ipv4. 60 A 192.0.2.53", "ipv6. 60 AAAA 2001:db8::53") as resolver:
+        resolver.missing, resolver.failing, resolver.silent = {"gone."}, {"failing."}, {"silent."}
+        resolver.shorten_silence(monkeypatch)
+        names = "ipv4.", "ipv6.", "gone.", "empty.", "failing.", "silent."
+        assert await without_address(resolver, *names) == ["gone.", "empty."]
+        resolver.refusing = {"."}
+        assert await without_address(resolver, *names) == []
+
+
+async def test_many_failed_lookups_do_not_hide_a_wrong_name_server(monkeypatch):
+    monkeypatch.setattr("rrdns.dns.client.resolver._RESOLVER_FAILURES", 3)
+    monkeypatch.setattr(queries._Observer, "_published", AsyncMock(return_value=None))
+    failing = [f"ns{number}." for number in range(10)]
+    with fake_resolver() as resolver:
+        resolver.failing = {".", *failing}
+        assert await without_address(resolver, "empty.", *failing) == ["empty."]
+
+
+async def test_a_name_server_that_only_an_internal_view_lacks_is_no_finding(monkeypatch):
+    published = AsyncMock(return_value=Resolution(frozenset({"192.0.2.53"})))
+    monkeypatch.setattr(queries._Observer, "_published", published)
+    with fake_resolver() as resolver:
+        resolver.missing = {"ns.test."}
+        assert await without_address(resolver, "ns.test.") == []
