@@ -200,18 +200,26 @@ def _delegation(domain: Name, expected: Expected, observed: Observed) -> Iterato
     if not ours:
         return
     name, seen = shown(domain), names(observed.delegation)
+    caution = ""
+    if observed.unresolved_nameservers:
+        # Our name may be a typo, and the "foreign" one at the registry its right spelling.
+        caution = (
+            f"The NS records that we serve for {name} differ from the registry's, and we find no"
+            f" address for {names(observed.unresolved_nameservers)}. Do not change the registry"
+            " yet. The filter's operator has to check these records first."
+        )
     if foreign := observed.delegation - expected.nameservers:
         text = (
             f"{name} is delegated to our name servers and to others, which may answer differently."
             f" Remove at the registry: {names(foreign)}."
         )
-        yield Finding(Code.NS_FOREIGN, text, seen)
+        yield Finding(Code.NS_FOREIGN, caution or text, seen)
     if missing := expected.nameservers - observed.delegation:
         text = (
             f"{name} is not delegated to all of our name servers. Add at the registry:"
             f" {names(missing)}."
         )
-        yield Finding(Code.NS_MISSING, text, seen)
+        yield Finding(Code.NS_MISSING, caution or text, seen)
     if observed.ds and not any(matches(domain, ds, observed.dnskeys) for ds in observed.ds):
         text = (
             f"The registry has a DS record for {name} that matches none of our keys, so resolvers"

@@ -61,6 +61,7 @@ class Observed:
     - `ds`, `dnskeys`: the RDATA of the parent's DS records and of the domain's DNSKEY records.
     - `unresolved`: our hosts that the MX records name but that do not resolve, each with the
       reason.
+    - `unresolved_nameservers`: our NS names that the delegation lacks and that do not resolve.
     """
 
     outcome: Outcome
@@ -76,3 +77,4 @@ class Observed:
     spf: SpfRecord | None = None
     sts: StsPolicy | None = None
     unresolved: Mapping[Name, str] = field(default_factory=dict)
+    unresolved_nameservers: tuple[Name, ...] = ()

@@ -31,7 +31,7 @@ _SHORT_TTL_SECONDS = 14_400
 _SERVERS_TRIED = 2
 # Queries to a parent zone are spread over at most this many server addresses.
 _SERVERS_KNOWN = 8
-# Our MX names are resolved again after this time, so that a recheck does not get a cached failure.
+# Our MX and NS names are resolved again after this time, so that a recheck gets no cached failure.
 _RESOLUTION_SECONDS = 20
 
 
@@ -62,7 +62,12 @@ class DomainInspector:
         if reply.rcode != NOERROR:
             failure = RCODE_MNEMONICS.get(reply.rcode, f"RCODE {reply.rcode}")
             delegation, _ = await self._delegation(domain)
-            return Observed(Outcome.FAILED, failure, delegation=delegation)
+            return Observed(
+                Outcome.FAILED,
+                failure,
+                delegation=delegation,
+                unresolved_nameservers=await self._unresolved_nameservers(delegation, expected),
+            )
         answers = [(rdata, ttl) for rdata, ttl in records(reply, MX) if len(rdata) > 2]
         mx = tuple(
             sorted(Exchange(int.from_bytes(data[:2], "big"), data[2:]) for data, _ in answers)
@@ -82,6 +87,7 @@ class DomainInspector:
             spf=await self._spf.read(domain, len(mx), expected.ours),
             sts=await self._policies.find(domain),
             unresolved=await self._unresolved(mx, expected),
+            unresolved_nameservers=await self._unresolved_nameservers(delegation, expected),
         )
 
     async def _mail_exchanges(self, domain: Name) -> tuple[Reply | None, bool]:
@@ -114,12 +120,15 @@ class DomainInspector:
         return aliases
 
     async def _unresolved(self, mx: Iterable[Exchange], expected: Expected) -> dict[Name, str]:
-        period = int((time.monotonic() - self._started_at) // _RESOLUTION_SECONDS)
         return {
             name: failure
             for _, name in mx
-            if name in expected.ours and (failure := await self._failures.get((name, period)))
+            if name in expected.ours and (failure := await self._recent_failure(name))
         }
+
+    async def _recent_failure(self, name: Name) -> str:
+        period = int((time.monotonic() - self._started_at) // _RESOLUTION_SECONDS)
+        return await self._failures.get((name, period))
 
     async def _resolution_failure(self, name_and_period: tuple[Name, int]) -> str:
         """Return why the resolver has no address for a name; empty if it has one."""
@@ -183,6 +192,14 @@ class DomainInspector:
                 return names, tuple(rdata for rdata, _ in ds)
         names = frozenset(await self._rdatas(domain, NS))
         return names, await self._rdatas(domain, DS) if names else ()
+
+    async def _unresolved_nameservers(
+        self, delegation: frozenset[Name], expected: Expected
+    ) -> tuple[Name, ...]:
+        if delegation.isdisjoint(expected.nameservers):
+            return ()
+        missing = sorted(expected.nameservers - delegation)
+        return tuple([name for name in missing if await self._recent_failure(name)])
 
     async def _servers_above(self, name: Name) -> tuple[str, ...]:
         """Return addresses of the name servers of the zone that a name is in."""

@@ -182,3 +182,14 @@ def test_severities_match_the_documentation() -> None:
         },
         Severity.INFO: {"ds-missing", "ttl", "bypass"},
     }  # fmt: skip
+
+
+def test_a_mistyped_name_server_is_not_sent_to_the_registry():
+    ns1, ns2, typo = map(from_text, ("ns1.example.com.", "ns2.example.com.", "ns2.exmaple.com."))
+    expected = Expected((), frozenset(), frozenset({ns1, typo}))
+    observed = Observed(
+        Outcome.FAILED, delegation=frozenset({ns1, ns2}), unresolved_nameservers=(typo,)
+    )
+    texts = {each.code: each.text for each in judge(from_text("shop.test."), expected, observed)}
+    for code in ("ns-foreign", "ns-missing"):
+        assert "no address for ns2.exmaple.com. Do not change the registry yet." in texts[code]

@@ -3,6 +3,7 @@
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from dataclasses import replace
+from unittest.mock import AsyncMock
 
 import pytest
 from support.servers.fake_resolver import FakeResolver, fake_resolver
@@ -10,6 +11,7 @@ from support.servers.fake_resolver import FakeResolver, fake_resolver
 from rrdns.dns.client.replies import Record, Reply
 from rrdns.dns.client.resolver import DnsClient
 from rrdns.features.audit.expected import Exchange, Expected
+from rrdns.features.audit.findings import judge
 from rrdns.features.audit.observed import Observed, Outcome
 from rrdns.features.audit.queries import DomainInspector, parent_of
 from rrdns.model.names import ROOT, Name, from_text
@@ -132,3 +134,32 @@ async def test_only_an_authoritative_parent_can_deny_a_delegation(monkeypatch, r
     parent = ("test. 60 NS ns.test.", "ns.test. 60 A 127.0.0.9")
     seen = await _look(*parent, "shop.test. 60 NS ns1.example.com.")
     assert seen.delegation == delegation
+
+
+NS1, NS2 = from_text("ns1.example.com."), from_text("ns2.example.com.")
+DELEGATED = replace(EXPECTED, nameservers=frozenset({NS1, NS2}))
+
+
+async def _advice(inspector):
+    findings = judge(DOMAIN, DELEGATED, await inspector.inspect(DOMAIN, DELEGATED))
+    return next(each.text for each in findings if each.code == "ns-missing")
+
+
+@pytest.mark.parametrize("failing", [set(), {"shop.test."}])
+async def test_a_name_server_is_advised_only_once_it_resolves(monkeypatch, failing):
+    delegation = AsyncMock(return_value=(frozenset({NS1}), ()))
+    monkeypatch.setattr(DomainInspector, "_delegation", delegation)
+    with fake_resolver("ns2.example.com. 60 A 192.0.2.54") as resolver:
+        resolver.failing = {"ns2.example.com.", *failing}
+        async with _looker(resolver) as inspector:
+            assert "we find no address for ns2.example.com." in await _advice(inspector)
+            resolver.failing = failing
+            inspector._started_at -= 20
+            assert "Add at the registry: ns2.example.com." in await _advice(inspector)
+
+
+async def test_our_name_servers_are_not_looked_up_for_a_domain_that_is_hosted_elsewhere():
+    with fake_resolver("shop.test. 60 NS ns.provider.test.") as resolver:
+        async with _looker(resolver) as inspector:
+            await inspector.inspect(DOMAIN, DELEGATED)
+    assert not resolver.asked.keys() & {"ns1.example.com.", "ns2.example.com."}
