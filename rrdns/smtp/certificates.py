@@ -11,7 +11,6 @@ from itertools import islice
 from typing import Final, NamedTuple
 
 from cryptography import x509
-from cryptography.hazmat.primitives import serialization
 
 from rrdns.smtp.dialogue import printable
 
@@ -38,6 +37,7 @@ def read_chain(ders: Sequence[bytes]) -> Chain:
 
 # The first bytes of a DER certificate: an ASN.1 SEQUENCE of more than 127 bytes.
 _DER = (b"\x30\x81", b"\x30\x82")
+_VERSION_TAG = 0xA0
 
 
 def key_digest(pem: bytes) -> bytes:
@@ -47,13 +47,37 @@ def key_digest(pem: bytes) -> bytes:
     """
     try:
         if pem.startswith(_DER):
-            key = x509.load_der_x509_certificate(pem).public_key()
+            certificate = x509.load_der_x509_certificate(pem)
         else:
-            key = x509.load_pem_x509_certificates(pem)[0].public_key()
+            certificate = x509.load_pem_x509_certificates(pem)[0]
     except Exception:
         raise ValueError("there is no certificate in this file") from None
-    form = serialization.PublicFormat.SubjectPublicKeyInfo
-    return sha256(key.public_bytes(serialization.Encoding.DER, form)).digest()
+    return sha256(public_key_info(certificate)).digest()
+
+
+def public_key_info(certificate: x509.Certificate) -> bytes:
+    """Return the SubjectPublicKeyInfo as it is in the certificate (RFC 5280, section 4.1).
+
+    Senders hash these bytes. cryptography writes RSA-PSS keys and some EC keys back differently.
+    """
+    der = certificate.tbs_certificate_bytes
+    offset, _ = _content_span(der, 0)
+    if der[offset] == _VERSION_TAG:
+        _, offset = _content_span(der, offset)
+    for _field in ("serialNumber", "signature", "issuer", "validity", "subject"):
+        _, offset = _content_span(der, offset)
+    _, end = _content_span(der, offset)
+    return der[offset:end]
+
+
+def _content_span(der: bytes, offset: int) -> tuple[int, int]:
+    """Return where the content of the DER element at `offset` starts and ends."""
+    start, length = offset + 2, der[offset + 1]
+    if length & 0x80:
+        # In the long form, the low bits count the bytes that hold the length.
+        start += length & 0x7F
+        length = int.from_bytes(der[offset + 2 : start])
+    return start, start + length
 
 
 # The functions below catch Exception: cryptography does not document its exceptions, and the bytes

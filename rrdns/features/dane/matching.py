@@ -9,12 +9,10 @@ from typing import Any, TypeVar
 from cryptography import x509
 from cryptography.exceptions import InvalidSignature
 from cryptography.hazmat.primitives.asymmetric.padding import AsymmetricPadding
-from cryptography.hazmat.primitives.serialization import (
-    Encoding,
-    PublicFormat,
-    load_der_public_key,
-)
+from cryptography.hazmat.primitives.serialization import Encoding, load_der_public_key
 from cryptography.x509.oid import ExtendedKeyUsageOID
+
+from rrdns.smtp.certificates import public_key_info
 
 Extension = TypeVar("Extension", bound=x509.ExtensionType)
 
@@ -69,11 +67,7 @@ def _fits(
 
 def _data(certificate: x509.Certificate, selector: int, matching: int) -> bytes:
     """Return the TLSA association data of a certificate (RFC 6698, section 2.1)."""
-    if selector == 0:
-        data = certificate.public_bytes(Encoding.DER)
-    else:
-        key = certificate.public_key()
-        data = key.public_bytes(Encoding.DER, PublicFormat.SubjectPublicKeyInfo)
+    data = certificate.public_bytes(Encoding.DER) if selector == 0 else public_key_info(certificate)
     return data if matching == 0 else _DIGESTS[matching](data).digest()
 
 

@@ -66,6 +66,7 @@ PACKAGES = {
     "nsd": "nsd",
     "nsenter": "util-linux",
     "nsupdate": "bind9-dnsutils",
+    "openssl": "openssl",
     "pdns_server": "pdns-server",
     "pdnsutil": "pdns-server",
     "pgbouncer": "pgbouncer",

@@ -110,3 +110,12 @@ def test_a_der_certificate_may_be_shorter_than_256_bytes() -> None:
 def test_a_digest_needs_a_certificate() -> None:
     with pytest.raises(ValueError, match="there is no certificate in this file"):
         key_digest(b"junk")
+
+
+def test_the_key_is_found_in_a_certificate_without_a_version_field():
+    der = certificate(common="mx1.example.com")
+    version = bytes.fromhex("a003020102")
+    # A longer serial number takes the field's place, so that all lengths stay right.
+    old = der.replace(version + bytes.fromhex("020101"), bytes.fromhex("0206010000000000"))
+    assert x509.load_der_x509_certificate(old).version is x509.Version.v1
+    assert key_digest(old) == key_digest(der)
