@@ -63,9 +63,11 @@ def _own_cause(outcome: Outcome) -> Cause:
     if state.assessment.is_pending:
         kinds = " and the ".join(state.awaited)
         return Cause(f"it has yet to pass the {kinds} check", Past.DOUBT if state.owed else None)
-    if all(check.has_passed for check in state.checks.values()):
-        return Cause("it passes all its checks" if state.checks else "it has no checks")
-    return Cause("no check fails, but not all of them prove that it works")
+    if not all(check.has_passed for check in state.checks.values()):
+        return Cause("no check fails, but not all of them prove that it works")
+    if "mail" in state.tested and "rcpt" not in state.tested:
+        return Cause("no check fails, but it is tested only up to MAIL FROM")
+    return Cause("it passes all its checks" if state.checks else "it has no checks")
 
 
 def summary(

@@ -15,7 +15,7 @@ from rrdns.model.endpoints import Endpoint
 from rrdns.web.causes import cause, deciding_result
 from rrdns.web.concerns import Level
 from rrdns.web.documents import ClusterEntry, HostEntry, NodeEntry, Status
-from rrdns.web.headline import failing_hooks, headline
+from rrdns.web.headline import failing_hooks, headline, others
 from rrdns.web.node_labels import (
     Tone,
     finding,
@@ -78,6 +78,8 @@ def render(document: Status, now: float, height: int | None = None) -> Renderabl
         *(
             Text(each["text"], _LEVELS[Level[each["level"].upper()]])
             for each in document.get("concerns", ())
+            # The summary has the critical ones.
+            if each["level"] != "critical"
         ),
     ]
     max_nodes = max_hosts = None
@@ -106,7 +108,8 @@ def _summary(document: Status, now: float) -> Iterable[Text]:
     is_plain = first.level is Level.OK and not first.is_proved
     colour = COLOURS[Tone.PLAIN] if is_plain else _LEVELS[first.level]
     yield Text(f"{first.flow} ({first.advice})", f"bold {colour}")
-    for each in first.concerns:
+    critical = [each for each in others(document) if each.level is Level.CRITICAL]
+    for each in sorted((*first.concerns, *critical), key=lambda each: -each.level):
         yield Text(f"  {each.text}", _LEVELS[each.level])
 
 

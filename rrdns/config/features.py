@@ -59,12 +59,13 @@ def read_sections(
 
         secret = read_secret(report, files[root.peers.secret_file])
     peers = tuple(dict.fromkeys((*root.peers.servers, *root.other_servers)))
+    place = report.at("peers", "servers") if root.peers.servers else report.at("other_servers")
     return {
         ALERTS.key: alerts,
         AUDIT.key: audit_settings(root.audit, posixpath.dirname(config_path)),
         CLUSTER.key: cluster,
         MONITOR.key: monitor_settings(root.monitor_delegation),
-        PEERS.key: PeerSettings(peers, secret),
+        PEERS.key: PeerSettings(peers, secret, place.path, place.line, place.column),
         POLICIES.key: policies,
     }
 

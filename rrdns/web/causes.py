@@ -26,8 +26,8 @@ class Past(Enum):
     MEMORY = "if that change is intended"
     DOUBT = "if the node works"
     PAUSE = (
-        "this test is paused for some minutes to avoid fail2ban, and `rrdns probe` repeats it now;"
-        " if the node works"
+        "this is an earlier reply, because the test is paused for some minutes to avoid fail2ban;"
+        " if `rrdns probe` passes RCPT TO"
     )
 
 

@@ -64,7 +64,8 @@ def _alarm(
     entries: Sequence[NodeEntry], returned: Sequence[NodeEntry], working: Sequence[NodeEntry]
 ) -> str | None:
     if unfiltered := [each for each in returned if each["filtering"] is Filtering.FAILED]:
-        if all(each["filtering"] is Filtering.FAILED for each in working):
+        is_every_node = _count(unfiltered) == _count(returned)
+        if is_every_node and all(each["filtering"] is Filtering.FAILED for each in working):
             return (
                 "Mail is accepted, but not filtered: no node in DNS rejects the test spam or virus"
             )

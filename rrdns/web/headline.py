@@ -110,8 +110,10 @@ def others(document: Status) -> Iterator[Concern]:
     if config["last_error"]:
         first, _, more = config["last_error"].partition("\n")
         count = f" (and {len(more.splitlines())} more)" if more else ""
-        level = Level.CRITICAL if config.get("stale") else Level.WARNING
-        yield Concern(level, f"configuration: {first}{count}")
+        if config.get("stale"):
+            yield Concern(Level.CRITICAL, f"running on an old configuration: {first}{count}")
+        else:
+            yield Concern(Level.WARNING, f"configuration: {first}{count}")
     for source in document.get("sources", ()):
         if why := source["held_back"] or source["trouble"]:
             yield Concern(

@@ -186,6 +186,9 @@ def _banners(summary: Status) -> Iterator[str]:
             yield _banner("", f"The domains of {source['source']} are not being updated", text)
     if cluster := summary.get("cluster"):
         yield from (_banner("degraded", "Cluster", each) for each in cluster["troubles"])
+    for peer in summary["other_servers"]:
+        if peer["state"] == "silent":
+            yield _banner("", "A name server does not answer", peer["address"])
     for concern in summary.get("concerns", ()):
         kind = "" if concern["level"] == "critical" else "degraded"
         yield _banner(kind, concern["level"].capitalize(), concern["text"])

@@ -74,7 +74,7 @@ def test_each_fault_is_found_and_nothing_else(internet: AuditedInternet, tmp_pat
 def test_the_status_says_how_it_ended(internet: AuditedInternet, tmp_path: Path) -> None:
     (tmp_path / "audit-exceptions.txt").write_text("order.test mx-order  # on purpose")
     well = _audit(internet, tmp_path, "good.test", "order.test", "--recheck", "0")
-    assert (well.returncode, well.stdout) == (0, "      2  well, of 2\n")
+    assert (well.returncode, well.stdout) == (0, "      2  without findings (2 domains checked)\n")
     bad = _audit(internet, tmp_path, "partial.test", "good.test", "--csv", "--recheck", "0")
     assert bad.returncode == 1
     heading, finding = csv.reader(bad.stdout.splitlines())

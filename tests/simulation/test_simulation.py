@@ -263,4 +263,5 @@ async def test_the_status_says_which_nodes_do_what(network, sequence, words):
 async def test_the_status_says_that_the_check_is_paused(network):
     moment = await Search("default", network).soon_after(("bounces-rcpt:1", "drain:3"))
     concerns = moment.headline("ns1").concerns
-    assert any("`rrdns probe` repeats it now" in each.text for each in concerns)
+    advice = "if `rrdns probe` passes RCPT TO, run `rrdns node reset "
+    assert any("an earlier reply" in each.text and advice in each.text for each in concerns)

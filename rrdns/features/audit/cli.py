@@ -251,4 +251,5 @@ def _show_table(entries: list[Document]) -> None:
         click.echo()
     for code, count in summary(entries).items():
         click.echo(f"{count:>7}  {code}")
-    click.echo(f"{len(entries) - len(bad):>7}  well, of {len(entries)}")
+    checked = "1 domain" if len(entries) == 1 else f"{len(entries)} domains"
+    click.echo(f"{len(entries) - len(bad):>7}  without findings ({checked} checked)")

@@ -48,6 +48,18 @@ def test_a_server_that_names_only_itself_sends_no_queries(
     assert ("warning: other_servers: this is the server's own address" in result.stderr) is said
 
 
+@pytest.mark.parametrize(
+    ("line", "place"),
+    [
+        ("peers: {servers: ['127.0.0.1:5399']}", "9: warning: peers.servers"),
+        ("other_servers: ['127.0.0.1:5399']", "1: warning: other_servers"),
+    ],
+)
+def test_the_warning_about_peers_names_the_key_as_written(rrdns, config_path, line, place):
+    config_path.write_text(f"\n{line}\n{config_path.read_text()}")
+    assert f":2:{place}: this is the server's own address" in rrdns("check-config").stderr
+
+
 @pytest.mark.parametrize("name", ["none.yaml", "."])
 def test_a_file_that_cannot_be_read_is_reported_in_one_line(
     rrdns: Rrdns, tmp_path: Path, name: str

@@ -223,3 +223,18 @@ def test_the_server_knows_more_only_while_it_sees_the_same(now, earlier, conditi
     decided = forecast(Subject("node1", "primary", target), outcome, entry)
     assert decided.is_kept is is_kept
     assert words in decided.reason
+
+
+@pytest.mark.parametrize(
+    ("replies", "reason"),
+    [
+        ({}, "it passes all its checks"),
+        ({"RCPT": "550 no"}, "no check fails, but it is tested only up to MAIL FROM"),
+    ],
+)
+async def test_the_summary_says_if_postmaster_was_not_accepted(tmp_path, replies, reason):
+    async with nodes(tmp_path) as (stage, filters):
+        stage.path.write_text(stage.path.read_text().replace(HEALTH, "helo: ns1.test"))
+        filters[0].replies = replies
+        code, summary = await probe(stage)
+    assert (code, summary.splitlines()[-1]) == (0, f"  The server would keep it in DNS: {reason}")

@@ -282,3 +282,24 @@ def test_a_difference_between_peers_comes_with_its_remedy() -> None:
         peers = [peer | {"state": state, "differences": differences}]
         text = _text(nodes=[_node()], hosts=[], other_servers=peers)
         assert ("bring it up to date" in text) is (state == "differs")
+
+
+@pytest.mark.parametrize(
+    ("changes", "cause"),
+    [
+        ({"concerns": [{"level": "critical", "text": "no TLSA record"}]}, "no TLSA record"),
+        (
+            {"config": {"loaded": NOW, "last_error": "one\ntwo", "stale": True}},
+            "running on an old configuration: one (and 1 more)",
+        ),
+    ],
+)
+def test_the_critical_cause_follows_the_first_line(changes, cause):
+    drain = {"state": "down", "reason": "", "since": NOW, "until": None}
+    drained = _node(node="server2", state="down", override=drain, in_rotation=False)
+    text = _text(nodes=[_node(), drained], hosts=[_host()], **changes)
+    first, second, third, *_ = text.splitlines()
+    assert first.endswith("(act now)")
+    assert second == f"  {cause}"
+    assert third.startswith("  server2 was drained")
+    assert text.count(cause) == 1

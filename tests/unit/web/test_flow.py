@@ -63,6 +63,9 @@ def drained(number, **changes):
         ([unfiltered(1), node(2, tested=GTUBE)],
          "Some mail is accepted, but not filtered: the test spam or virus passes 1 of 2 nodes in"
          " DNS"),
+        ([unfiltered(1), *(node(n, "down", tested=GTUBE, failed=["agent"]) for n in (2, 3))],
+         "Some mail is accepted, but not filtered: the test spam or virus passes 1 of 3 nodes in"
+         " DNS"),
         ([unfiltered(1, in_rotation=False), node(2, tested=GTUBE)],
          "Mail flows: 1 of 2 nodes up, filtering tested with GTUBE"),
         ([node(1, warnings=[{"warning": "control_rejected"}])],

@@ -486,7 +486,7 @@ def test_other_concerns_in_a_status() -> None:
         },
     }
     assert list(map(tuple, others(document))) == [
-        (CRITICAL, "configuration: rrdns.yaml:1:1: bad (and 1 more)"),
+        (CRITICAL, "running on an old configuration: rrdns.yaml:1:1: bad (and 1 more)"),
         (WARNING, "the domains of b are not being updated: half of it is gone"),
         (WARNING, "cluster: etcd does not answer"),
         (WARNING, "the secondary 192.0.2.3 is behind in 2 zones"),

@@ -126,6 +126,12 @@ def test_the_concerns_of_features_are_shown() -> None:
     assert "Critical : not delegated" in read(view).text
 
 
+def test_a_silent_peer_has_a_banner() -> None:
+    peer = {"address": "192.0.2.54", "state": "silent", "differences": []}
+    view = replace(cluster(), features=(FeatureStatus({"other_servers": [peer]}),))
+    assert "A name server does not answer : 192.0.2.54" in read(view).text
+
+
 def test_trouble_has_a_banner() -> None:
     one = host("mx1.example.com.", member("server1", "primary", "192.0.2.11"))
     states = {one.members[0].target.key: fresh(0.0, settings=ProbeSettings(check=Check.NONE))}

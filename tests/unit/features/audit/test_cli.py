@@ -22,7 +22,7 @@ def test_findings_in_each_form(rrdns: Rrdns) -> None:
         table, document, lines = (rrdns(*words, *form) for form in ((), ("--json",), ("--csv",)))
     assert {table.exit_code, document.exit_code, lines.exit_code} == {1}
     assert table.stdout.startswith("shop.test\n  error: mx-none-of-ours: ")
-    assert "      0  well, of 1" in table.stdout
+    assert "      0  without findings (1 domain checked)" in table.stdout
     (entry,) = json.loads(document.stdout)["domains"]
     assert [finding["code"] for finding in entry["findings"]] == ["mx-none-of-ours"]
     assert lines.stdout.startswith("domain,code,severity,text,seen\nshop.test,mx-none-of-ours,")

@@ -206,3 +206,11 @@ async def test_a_change_at_the_end_of_a_pause_is_compared_at_once(monkeypatch):
     await until(lambda: watch.compare.await_count + watch.check_liveness.await_count > 1)
     polling.cancel()
     assert watch.compare.await_count == 2
+
+
+async def test_the_log_names_the_key_that_lists_only_this_server(stage, monkeypatch, caplog):
+    monkeypatch.setattr(others, "is_this_one", lambda *_: True)
+    stage.write(ONE, check="none")
+    stage.path.write_text(f"{stage.path.read_text()}peers: {{servers: ['127.0.0.1:5399']}}\n")
+    async with stage.running():
+        assert "event=config_problem peers.servers: this is the server's own" in caplog.text
