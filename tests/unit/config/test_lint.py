@@ -211,6 +211,21 @@ def test_mail_that_is_not_meant_for_the_filter_gets_no_warning(owner):
     assert findings(f"{outside}{owner} MX 5 MX1.example.com.\n") == [f"warning: {BYPASS}"]
 
 
+@pytest.mark.parametrize(
+    ("owner", "second", "severity"),
+    [
+        ("sales", "mx1.example.com.", "warning"),
+        ("sales", "mx1.exmaple.com.", "warning"),
+        ("sales", "office.example.com.", "info"),
+        ("@", "office.example.com.", "warning"),
+        ("@", "backup.other.test.", "info"),
+    ],
+)
+def test_one_name_in_a_mixed_mx_set_shows_that_it_is_meant_for_the_filter(owner, second, severity):
+    records = f"{owner} MX 10 mx.other.test.\n{owner} MX 20 {second}\noffice A 192.0.2.99\n"
+    assert findings(TWO_SERVERS + records)[0] == f"{severity}: {BYPASS}"
+
+
 def test_a_profiles_mail_is_always_meant_for_the_filter():
     profile = f"{TWO_SERVERS}@ MX 10 mx.other.test.\n"
     assert findings(MX + TWO_SERVERS, profile=profile) == [f"warning: {BYPASS}", ONE_MX]
