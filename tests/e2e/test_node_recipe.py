@@ -282,7 +282,9 @@ def test_the_real_message_arrives(nodes: Gateway) -> None:
     before = len(nodes.delivered())
     # The options in this file make the message come from another machine.
     nodes.append("/root/.swaksrc", f"--local-interface {PARTNER}\n--helo mail.example.net\n")
-    nodes.shell(f"export HOME=/root\n{snippets().real_message}")
+    nodes.append("/root/FILE", "x" * 10_000)
+    dialogue = nodes.shell(f"export HOME=/root; cd\n{snippets().real_message}")
+    assert len(dialogue) > 10_000
     assert len(nodes.delivered()) == before + 1
 
 
