@@ -46,7 +46,7 @@ def mismatched(view: View) -> Iterator[Concern]:
         host.name
         for apex, zone in own_zones(view.config.zones).items()
         for host in zone.contents.hosts.values()
-        if host.tlsa and apex in view.config.signed
+        if host.tlsa and apex in view.snapshot.signed
     }
     nodes, level = set[str](), Level.WARNING
     for host, selection in selections(view):

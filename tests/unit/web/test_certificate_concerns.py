@@ -36,7 +36,8 @@ def view_of(*results, nodes="abc", verify=True, signed=APEX, **changes):
     }
     mx1 = replace(host("mx1.example.com.", *members), tlsa=(RECORD,))
     view = make_view(mx1, states=states, **changes)
-    return replace(view, config=replace(view.config, signed=frozenset({signed})))
+    config = replace(view.config, signed=frozenset({signed}))
+    return replace(view, config=config, snapshot=replace(view.snapshot, signed={signed: None}))
 
 
 def checked(view):
@@ -79,6 +80,11 @@ def test_a_tlsa_mismatch_is_critical_if_no_node_is_left(results, expected):
 
 def test_a_mismatch_stops_no_mail_in_an_unsigned_zone_below_a_signed_one():
     assert checked(view_of(MISMATCH, signed=from_text("com."))) == (0, [])
+
+
+def test_a_mismatch_stops_no_mail_after_dnssec_was_withdrawn():
+    view = view_of(MISMATCH)
+    assert checked(replace(view, snapshot=replace(view.snapshot, signed={}))) == (0, [])
 
 
 @pytest.mark.parametrize("result", [MISMATCH, expires(2)])
