@@ -112,8 +112,13 @@ def _used_profiles(config: Config) -> list[str]:
     if config.sources.others:
         # Only the server knows which profiles the API and the fetched lists use.
         return sorted(config.profiles)
-    # A hosted zone has its own NS records, even if a list names it too.
-    return sorted({each.name for name, each in config.domains.items() if name not in config.zones})
+    used = set()
+    for domain, profile in config.domains.items():
+        # A listed domain may also be a hosted zone that keeps its own NS records.
+        zone = config.zones.get(domain)
+        if zone is None or zone.contents.nameservers == profile.contents.nameservers:
+            used.add(profile.name)
+    return sorted(used)
 
 
 def _exchanges(contents: Contents) -> tuple[Name, ...]:

@@ -69,7 +69,7 @@ zones:
   bare.test: {records: {www: {type: A, value: 192.0.2.80}}}
 profiles:
   default: {nameservers: [ns1.example.com, ns.checked.test, NS.A.test], mx: [10 mx1.example.com]}
-  spare: {nameservers: [ns.b.test], mx: [10 mx1.example.com]}
+  spare: {nameservers: [ns.b.test], mx: [10 mx1.example.com], overlay: [mx, nameservers]}
 """
 ZONE_ONLY = {"ns.a.test.": ["zones.mail.test"]}
 WITH_DEFAULT = {"ns.a.test.": ["profiles.default", "zones.mail.test"]}
@@ -82,6 +82,10 @@ WITH_ALL = WITH_DEFAULT | {"ns.b.test.": ["profiles.spare"]}
         ("", ZONE_ONLY),
         ("{zone_files: '*.zone'}", ZONE_ONLY),
         ("{zone_files: '*.zone'}, {file: list}", ZONE_ONLY),
+        (
+            "{zone_files: '*.zone', profile: spare}, {file: list, profile: spare}",
+            ZONE_ONLY | {"ns.b.test.": ["profiles.spare"]},
+        ),
         ("{file: list}", WITH_DEFAULT),
         ("{api: true}", WITH_ALL),
         ("{command: {run: [/bin/true]}}", WITH_ALL),

@@ -236,3 +236,15 @@ def test_a_wrong_name_server_is_one_finding_for_all_who_list_it():
         " its address.",
     )
     assert not list(judge_nameserver(NS2, keys, Resolution(ADDRESSES)))
+
+
+@pytest.mark.parametrize(
+    ("is_certain", "advice"),
+    [(True, "correct ns.b.test in `nameservers`"), (False, "In the parent")],
+)
+def test_a_mistyped_name_server_is_not_sent_to_the_parent(is_certain, advice):
+    parent = Parent((REFERRAL._replace(nameservers=frozenset({NS1, OTHER})),))
+    observed = ObservedZone(parent, (FIRST,), {NS2: Resolution(is_certain=is_certain)})
+    remedies = {each.code: each.remedy for each in report_of(judge_zone(ZONE, observed)).findings}
+    assert advice in remedies["ns-foreign"]
+    assert advice in remedies["ns-missing"]
