@@ -13,6 +13,7 @@ import sys
 from pathlib import Path
 from typing import Any
 
+from support.machines.environment import for_downloads
 from support.machines.programs import missing, require_program
 
 # What the official Python images have. Like them, the base has no compiler.
@@ -25,7 +26,12 @@ _CERTIFICATES = "/etc/ssl/build-machine.pem"
 
 def _output(*command: str) -> str:
     done = subprocess.run(
-        command, capture_output=True, text=True, check=False, timeout=_BUILD_SECONDS
+        command,
+        env=for_downloads(),
+        capture_output=True,
+        text=True,
+        check=False,
+        timeout=_BUILD_SECONDS,
     )
     assert done.returncode == 0, done.stdout + done.stderr
     return done.stdout
