@@ -1,6 +1,8 @@
 """Tests `rrdns node`: its requests to the running server, and its output."""
 
 import json
+import time
+from collections.abc import Iterator
 from typing import Any
 
 import pytest
@@ -20,14 +22,23 @@ def _done(*changes: dict[str, Any], warnings: tuple[str, ...] = ()) -> tuple[int
     return 200, {"ok": True, "changed": list(changes), "kept": True, "warnings": list(warnings)}
 
 
+@pytest.fixture
+def in_japan() -> Iterator[None]:
+    """Set the time zone of this process, which a change of TZ alone does not do."""
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setenv("TZ", "JST-9")
+        time.tzset()
+        yield
+    time.tzset()
+
+
+@pytest.mark.usefixtures("in_japan")
 def test_down_for_a_time_with_a_reason(rrdns: Rrdns, stub: ControlStub) -> None:
     change = {"node": "server1", "role": None, "was": None, "override": DOWN}
     stub.replies["PUT", "/api/v1/nodes/server1"] = _done(change)
-    env = {"TZ": "UTC"}
-    result = rrdns("node", "down", "server1", "--for", "90m", "--reason", "new disks", env=env)
+    result = rrdns("node", "down", "server1", "--for", "90m", "--reason", "new disks")
     assert (result.exit_code, result.stderr) == (0, "")
-    assert result.stdout.startswith("server1: down for 90m, until 2025-11-24 ")
-    assert result.stdout.endswith(": new disks\n")
+    assert result.stdout == "server1: down for 90m, until 2025-11-25 02:30:00 JST: new disks\n"
     assert stub.bodies == [{"state": "down", "for": "90m", "reason": "new disks"}]
 
 
