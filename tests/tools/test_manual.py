@@ -91,8 +91,10 @@ def test_formatters_have_nothing_to_say(
     name: str, lint: tuple[str, ...], require_program: Callable[[str], str]
 ) -> None:
     program, *words = lint
+    # mandoc warns of a date in the future, and this machine's clock may be before the release.
+    page = re.sub(r"(?m)^(\.TH .*?)\d{4}(?=-)", r"\g<1>2000", PAGES[name].read_text())
     done = subprocess.run(
-        [require_program(program), *words, str(PAGES[name])], capture_output=True, text=True
+        [require_program(program), *words], input=page, capture_output=True, text=True
     )
     assert (done.returncode, done.stdout, done.stderr) == (0, "", "")
 
