@@ -1,6 +1,7 @@
 """The CLI in a terminal: errors are a single line, and completion works in real shells."""
 
 import os
+import shlex
 import socket
 import subprocess
 import sys
@@ -68,7 +69,7 @@ def test_a_person_at_a_bash_gets_words_by_tab(config_path: Path) -> None:
     script.write_text(rrdns("completion", "bash").stdout)
     # Shell completion needs a program named `rrdns`, wherever the tests are run from.
     program = config_path.with_name("rrdns")
-    program.write_text(f'#!/bin/sh\nexec {sys.executable} -m rrdns "$@"\n')
+    program.write_text(f'#!/bin/sh\nexec {shlex.quote(sys.executable)} -m rrdns "$@"\n')
     program.chmod(0o755)
     env = {
         "PATH": f"{program.parent}:{os.environ['PATH']}",

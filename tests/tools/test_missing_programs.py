@@ -1,6 +1,7 @@
 """A missing program can only cause a skip, however a test starts it. Under CI it is a failure."""
 
 import os
+import shlex
 import subprocess
 import sys
 from pathlib import Path
@@ -122,7 +123,7 @@ def test_make_test_ends_with_the_number_of_skips_and_the_install_command(
         f"def test_other(): {body}\n"
     )
     command = [require_program("make"), "--no-print-directory", "--old-file=setup", "test"]
-    command += [f"BIN={Path(sys.executable).parent}", f"ARGS={tmp_path}"]
+    command += [f"BIN={shlex.quote(str(Path(sys.executable).parent))}", f"ARGS={tmp_path}"]
     done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False)
     last_line = done.stdout.splitlines()[-1]
     assert last_line.startswith("2 tests were skipped")

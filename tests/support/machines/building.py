@@ -15,11 +15,11 @@ ROOT = Path(__file__).parents[3]
 _LANGUAGE = re.compile(r"pygments/lexers/(?!__init__|_mapping)")
 # A sitecustomize.py, run at each Python start, that makes new virtual environments use our pip.
 _LENDING = """\
-import pathlib, venv
+import pathlib, shlex, venv
 
 def lend(builder, context):
     program = pathlib.Path(context.bin_path, "pip")
-    program.write_text(f'#!/bin/sh\\nexec {context.env_exe} -m pip "$@"\\n')
+    program.write_text(f'#!/bin/sh\\nexec {shlex.quote(context.env_exe)} -m pip "$@"\\n')
     program.chmod(0o755)
 
 venv.EnvBuilder._setup_pip = lend

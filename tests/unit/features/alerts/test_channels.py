@@ -540,8 +540,11 @@ async def test_a_webhook_that_hangs(monkeypatch: pytest.MonkeyPatch) -> None:
 def sendmail(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     """Put a fake sendmail first in PATH; it saves its arguments and the mail to a file."""
     program = tmp_path / "sendmail"
+    # A #! line cannot name a path that contains a space.
+    interpreter = tmp_path / "python"
+    interpreter.symlink_to(sys.executable)
     program.write_text(
-        f"#!{sys.executable}\nimport sys\n"
+        f"#!{interpreter}\nimport sys\n"
         f"open({str(tmp_path / 'mail')!r}, 'w').write(repr(sys.argv[1:]) + sys.stdin.read())\n"
     )
     program.chmod(0o755)
