@@ -164,7 +164,12 @@ def test_queries_received_before_the_start_are_answered(
     ("listen", "address", "said"),
     [
         ("127.0.0.1:{other}", "127.0.0.1", "systemd passed no udp and tcp socket for 127.0.0.1:"),
-        ("[::]:{port}", "::", "set BindIPv6Only=ipv6-only in rrdns.socket"),
+        pytest.param(
+            "[::]:{port}",
+            "::",
+            "set BindIPv6Only=ipv6-only in rrdns.socket",
+            marks=pytest.mark.ipv6_sockets,
+        ),
     ],
 )
 def test_sockets_that_are_not_the_configured_ones_are_refused(

@@ -9,12 +9,15 @@ from dataclasses import dataclass
 from pathlib import Path
 
 import pytest
+from support.machines.ipv6 import has_ipv6
 from support.machines.ports import free_port
 from support.machines.processes import background
 from support.machines.programs import require_program
 from support.servers.serving import configuration, serving
 from support.waiting import wait_until
 from support.wire.asking import Dig, Reply
+
+from rrdns.model.endpoints import Endpoint
 
 SECRET, OLD_SECRET = secrets.token_hex(16), secrets.token_hex(16)
 FOREIGN = "0123456789abcdef"
@@ -26,12 +29,14 @@ ns1 A 198.51.100.53
 mx1 A 192.0.2.11
 """
 QUESTION = ("mx1.example.com", "A")
-ADDRESSES = {"ipv4": "127.0.0.1", "ipv6": "::1"}
+ADDRESSES = {"ipv4": "127.0.0.1"}
+if has_ipv6():
+    ADDRESSES["ipv6"] = "::1"
 
 
 @dataclass(frozen=True, slots=True)
 class Servers:
-    """The port of each server, by name: the same on 127.0.0.1 and ::1."""
+    """The port of each server, by name: the same on all ADDRESSES."""
 
     ports: dict[str, int]
 
@@ -74,7 +79,7 @@ def _rrdns(directory: Path, port: int) -> Path:
     (directory / "secrets").write_text(f"{SECRET}\n{OLD_SECRET}\n")
     path = directory / "rrdns.yaml"
     text = configuration(
-        listen=[f"127.0.0.1:{port}", f"[::1]:{port}"],
+        listen=[str(Endpoint(address, port)) for address in ADDRESSES.values()],
         nodes={"server1": "192.0.2.11"},
         directory=directory,
     )
@@ -90,7 +95,7 @@ options {{
     directory "{directory}"; pid-file none; lock-file none; session-keyfile none;
     managed-keys-directory "{directory}";
     listen-on port {port} {{ 127.0.0.1; }};
-    listen-on-v6 port {port} {{ ::1; }};
+    listen-on-v6 port {port} {{ {ADDRESSES.get("ipv6", "none")}; }};
     recursion no;
     cookie-algorithm siphash24;
     cookie-secret "{SECRET}";
@@ -104,10 +109,11 @@ zone "example.com" {{ type primary; file "zone"; }};
 
 def _knot(directory: Path, port: int) -> list[str]:
     path = directory / "knot.conf"
+    listen = ", ".join(f'"{address}@{port}"' for address in ADDRESSES.values())
     path.write_text(f"""\
 server:
     rundir: "{directory}"
-    listen: [127.0.0.1@{port}, "::1@{port}"]
+    listen: [{listen}]
     udp-workers: 1
     tcp-workers: 1
     background-workers: 1
@@ -129,7 +135,7 @@ zone:
 
 
 PEERS = pytest.mark.parametrize("peer", ["bind", "knot"])
-FAMILIES = pytest.mark.parametrize("family", ADDRESSES)
+FAMILIES = pytest.mark.parametrize("family", ["ipv4", pytest.param("ipv6", marks=pytest.mark.ipv6)])
 
 
 @FAMILIES
@@ -161,10 +167,14 @@ def test_their_cookie_is_valid_to_us_and_comes_back(
     assert renewed not in (theirs, forged)
 
 
-def test_a_cookie_is_for_one_address(servers: Servers) -> None:
+@pytest.mark.parametrize(
+    ("family", "source"),
+    [("ipv4", "127.0.0.2"), pytest.param("ipv6", "::1", marks=pytest.mark.ipv6)],
+)
+def test_a_cookie_is_for_one_address(servers: Servers, family: str, source: str) -> None:
     ours = servers.cookie("rrdns", "ipv4")
-    assert servers.cookie("rrdns", "ipv6", f"+cookie={ours}") != ours
-    assert servers.ask("bind", "ipv6", f"+cookie={ours}").status == "BADCOOKIE"
+    assert servers.cookie("rrdns", family, "-b", source, f"+cookie={ours}") != ours
+    assert servers.ask("bind", family, "-b", source, f"+cookie={ours}").status == "BADCOOKIE"
 
 
 @pytest.mark.parametrize("transport", ["+notcp", "+tcp"])

@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
+from support.machines.ipv6 import has_ipv6
 from support.machines.netns import namespace
 from support.machines.ports import free_port
 from support.servers.serving import configuration, serving
@@ -21,17 +22,19 @@ ADDRESSES = {"192.0.2.11", "192.0.2.21", "192.0.2.31"}
 
 @pytest.fixture(scope="module")
 def digs(tmp_path_factory: pytest.TempPathFactory) -> Iterator[dict[str, Dig]]:
-    """A dig wrapper for each IP family, for a server on 127.0.0.1 and ::1."""
+    """A dig wrapper for each IP family, for a server on 127.0.0.1 and, if possible, ::1."""
     directory = tmp_path_factory.mktemp("dig")
-    port, port6 = free_port(), free_port("::1")
+    port = free_port()
+    listen = [f"127.0.0.1:{port}"]
+    by_family = {"ipv4": Dig("127.0.0.1", port)}
+    if has_ipv6():
+        port6 = free_port("::1")
+        listen.append(f"[::1]:{port6}")
+        by_family["ipv6"] = Dig("::1", port6)
     path = directory / "rrdns.yaml"
-    path.write_text(
-        configuration(
-            listen=[f"127.0.0.1:{port}", f"[::1]:{port6}"], nodes=NODES, directory=directory
-        )
-    )
+    path.write_text(configuration(listen=listen, nodes=NODES, directory=directory))
     with serving(path):
-        yield {"ipv4": Dig("127.0.0.1", port), "ipv6": Dig("::1", port6)}
+        yield by_family
 
 
 @pytest.fixture
@@ -39,7 +42,7 @@ def dig(digs: dict[str, Dig]) -> Dig:
     return digs["ipv4"]
 
 
-@pytest.mark.parametrize("family", ["ipv4", "ipv6"])
+@pytest.mark.parametrize("family", ["ipv4", pytest.param("ipv6", marks=pytest.mark.ipv6)])
 @pytest.mark.parametrize("transport", ["+notcp", "+tcp"])
 def test_every_transport_and_family_gives_the_hosts_addresses(
     digs: dict[str, Dig], family: str, transport: str

@@ -51,16 +51,16 @@ def faults(server: Postfix) -> list[str]:
     return [line for line in server.log if FAULTS.search(line) and GREYLISTED not in line]
 
 
-def test_smtpd(server: Postfix) -> None:
-    places = (("127.0.0.1", server.plain), ("::1", server.plain6))
-    targets = [ask(port, check, address) for address, port in places for check in CHECKS]
+@pytest.mark.parametrize("address", ["127.0.0.1", pytest.param("::1", marks=pytest.mark.ipv6)])
+def test_smtpd(server: Postfix, address: str) -> None:
+    targets = [ask(server.plain, check, address) for check in CHECKS]
     results = run(*targets)
-    assert [result.reason for result in results] == [Reason.OK] * 8
-    assert [result.code for result in results] == [220, 250, 250, 250] * 2
-    assert [result.tls is not None for result in results] == [False, False, True, False] * 2
+    assert [result.reason for result in results] == [Reason.OK] * 4
+    assert [result.code for result in results] == [220, 250, 250, 250]
+    assert [result.tls is not None for result in results] == [False, False, True, False]
     assert results[2].tls is not None
     assert (results[2].tls.version, results[2].tls.names) == ("TLSv1.3", (HOST,))
-    server.wait_for(8, "]: disconnect from ")
+    server.wait_for(4, f"]: disconnect from unknown[{address}]")
     assert faults(server) == []
 
 

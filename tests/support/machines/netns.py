@@ -9,6 +9,7 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from pathlib import Path
 
+from support.machines.ipv6 import require_ipv6_sockets
 from support.machines.programs import require_namespaces, require_program
 from support.servers.forking import enter
 from support.waiting import DEADLINE_SECONDS
@@ -56,6 +57,8 @@ class Namespace:
 
     def add_addresses(self, addresses: Sequence[str]) -> None:
         """Give the loopback interface more addresses; usable at once."""
+        if any(":" in address for address in addresses):
+            require_ipv6_sockets()
         self.ip(*(f"address add {each} dev lo{' nodad' * (':' in each)}" for each in addresses))
 
     def lead_away(self, *networks: str) -> None:

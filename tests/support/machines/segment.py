@@ -4,6 +4,7 @@ import itertools
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager
 
+from support.machines.ipv6 import require_ipv6_sockets
 from support.machines.netns import Namespace, namespace
 from support.machines.programs import missing
 
@@ -15,6 +16,8 @@ _NUMBERS = itertools.count(1)
 @contextmanager
 def segment(machines: Mapping[str, Sequence[str]]) -> Iterator[dict[str, Namespace]]:
     """Connect new namespaces by a bridge; `machines` maps names to addresses in CIDR form."""
+    if any(":" in address for addresses in machines.values() for address in addresses):
+        require_ipv6_sockets()
     with ExitStack() as stack:
         bridge = stack.enter_context(namespace())
         # Turn off multicast snooping: without an IPv6 router it would block neighbour

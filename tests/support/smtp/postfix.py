@@ -10,6 +10,7 @@ from pathlib import Path
 
 import trustme
 
+from support.machines.ipv6 import has_ipv6
 from support.machines.ports import free_port
 from support.machines.processes import Background
 from support.machines.programs import missing, require_namespaces, require_program
@@ -27,7 +28,8 @@ mail_owner = postfix
 setgid_group = postdrop
 myhostname = {HOST}
 mydestination = customer.test
-inet_interfaces = 127.0.0.1, ::1
+inet_interfaces = {{interfaces}}
+inet_protocols = {{protocols}}
 mynetworks = 192.0.2.0/24
 alias_maps =
 alias_database =
@@ -55,8 +57,7 @@ MASTER = """\
 postlog unix-dgram n - n - 1 postlogd
 127.0.0.1:{screened} inet n - n - 1 postscreen
 smtpd pass - - n - - smtpd
-127.0.0.1:{plain} inet n - n - - smtpd
-[::1]:{plain6} inet n - n - - smtpd
+{plain} inet n - n - - smtpd
 127.0.0.1:{proxied} inet n - n - - smtpd -o smtpd_upstream_proxy_protocol=haproxy
 tlsproxy unix - - n - 0 tlsproxy
 tlsmgr unix - - n 1000? 1 tlsmgr
@@ -70,14 +71,13 @@ discard unix - - n - - discard
 
 @dataclass(frozen=True)
 class Postfix:
-    """A running Postfix: ports on loopback (`plain6` on ::1), and its log.
+    """A running Postfix: ports on loopback, and its log.
 
-    `proxied` wants HAProxy's PROXY protocol.
+    `plain` is also open on ::1 if there is IPv6. `proxied` wants HAProxy's PROXY protocol.
     """
 
     screened: int
     plain: int
-    plain6: int
     proxied: int
     program: Background
 
@@ -118,8 +118,9 @@ def postfix(certificate: trustme.LeafCert, settings: str = "") -> Iterator[Postf
         subprocess.run(["chown", "postfix", root / "data"], check=True, timeout=DEADLINE_SECONDS)
         certificate.private_key_and_cert_chain_pem.write_to_path(str(root / "chain.pem"))
         ports = {name: free_port() for name in ("screened", "plain", "proxied")}
-        ports["plain6"] = free_port("::1")
-        (root / "config/main.cf").write_text(MAIN.format(root=root, daemons=daemons) + settings)
+        interfaces, protocols = ("127.0.0.1, ::1", "all") if has_ipv6() else ("127.0.0.1", "ipv4")
+        main = MAIN.format(root=root, daemons=daemons, interfaces=interfaces, protocols=protocols)
+        (root / "config/main.cf").write_text(main + settings)
         (root / "config/master.cf").write_text(MASTER.format(**ports))
         check = [command, "-c", str(root / "config"), "check"]
         subprocess.run(check, capture_output=True, check=True, timeout=60)

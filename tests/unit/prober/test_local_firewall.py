@@ -57,15 +57,19 @@ def icmp_error_from(sender: str, kind: int, code: int) -> bytes:
     ("kernel_data", "number"),
     [
         (icmp_error_from("127.0.0.1", 3, 3), errno.ECOMM),
-        (icmp_error_from("::1", 1, 1), errno.ECOMM),
+        pytest.param(icmp_error_from("::1", 1, 1), errno.ECOMM, marks=pytest.mark.ipv6),
         # "Host unreachable" from the local kernel means that ARP or neighbor discovery failed, so
         # it is not a local error.
         (icmp_error_from("127.0.0.1", 3, 1), errno.EHOSTUNREACH),
-        (icmp_error_from("::1", 1, 3), errno.EHOSTUNREACH),
+        pytest.param(
+            icmp_error_from("::1", 1, 3), errno.EHOSTUNREACH, marks=pytest.mark.ipv6_sockets
+        ),
         # An ICMP error from a router or from the node's firewall is not a local error, whatever the
         # errno.
         (icmp_error_from("192.0.2.1", 3, 13), errno.EHOSTUNREACH),
-        (icmp_error_from("2001:db8::1", 1, 1), errno.EHOSTUNREACH),
+        pytest.param(
+            icmp_error_from("2001:db8::1", 1, 1), errno.EHOSTUNREACH, marks=pytest.mark.ipv6_sockets
+        ),
         (None, errno.EACCES),
     ],
 )

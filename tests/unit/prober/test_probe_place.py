@@ -22,7 +22,7 @@ from rrdns.prober.probe import probe, reason_of
         ("127.0.0.1", None, "probe.test", "EHLO probe.test"),
         ("127.0.0.1", "own.test", "probe.test", "EHLO own.test"),
         ("127.0.0.1", None, None, "EHLO [127.0.0.1]"),
-        ("::1", None, None, "EHLO [IPv6:::1]"),
+        pytest.param("::1", None, None, "EHLO [IPv6:::1]", marks=pytest.mark.ipv6),
     ],
 )
 async def test_helo(address: str, configured: str | None, helo: str | None, said: str) -> None:
@@ -41,15 +41,21 @@ async def test_a_name_servers_name_is_the_last_helo(configured, helo, said) -> N
     assert f"EHLO {said}" in [line.text for line in transcript]
 
 
-async def test_the_source_address() -> None:
+@pytest.mark.parametrize(
+    ("address", "setting", "source"),
+    [
+        ("127.0.0.1", "source_ipv4", "127.0.0.9"),
+        pytest.param("::1", "source_ipv6", "::1", marks=pytest.mark.ipv6),
+    ],
+)
+async def test_the_source_address(address: str, setting: str, source: str) -> None:
     sources = []
 
     async def handler(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         sources.append(writer.get_extra_info("peername")[0])
 
-    await probe_peer(handler, replace(PATIENT, source_ipv4="127.0.0.9"))
-    await probe_peer(handler, replace(PATIENT, source_ipv6="::1"), "::1")
-    assert sources == ["127.0.0.9", "::1"]
+    await probe_peer(handler, replace(PATIENT, **{setting: source}), address)
+    assert sources == [source]
 
 
 async def test_a_missing_source_address_is_a_local_error() -> None:

@@ -65,7 +65,7 @@ class Wary:
         self.faults.append(f"said {early!r} too early")
 
 
-@pytest.mark.parametrize("address", ["127.0.0.1", "::1"])
+@pytest.mark.parametrize("address", ["127.0.0.1", pytest.param("::1", marks=pytest.mark.ipv6)])
 @pytest.mark.parametrize("check", DIALOGUES)
 @in_idle_time
 async def test_manners(check: Check, address: str) -> None:

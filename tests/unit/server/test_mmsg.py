@@ -20,7 +20,12 @@ from rrdns.server.mmsg import (
 )
 from rrdns.server.sockets import BoundSockets, bind_all
 
-PLACES = ["127.0.0.1", "0.0.0.0", "::1", "::"]
+PLACES = [
+    "127.0.0.1",
+    "0.0.0.0",
+    pytest.param("::1", marks=pytest.mark.ipv6),
+    pytest.param("::", marks=pytest.mark.ipv6),
+]
 
 
 @pytest.fixture(params=PLACES)

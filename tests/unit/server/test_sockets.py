@@ -51,6 +51,7 @@ def test_port_0_is_one_free_port_for_both(bind: Callable[..., list[BoundSockets]
     assert not pair.tcp.getblocking()
 
 
+@pytest.mark.ipv6_sockets
 def test_ipv6_sockets_leave_ipv4_alone(bind: Callable[..., list[BoundSockets]]) -> None:
     port = free_port()
     first, second = bind(Endpoint("0.0.0.0", port), Endpoint("::", port))
@@ -233,6 +234,7 @@ def test_nothing_to_listen_on_is_an_error(monkeypatch: pytest.MonkeyPatch) -> No
 
 
 @pytest.mark.parametrize(("address", "exit_code"), [("2001:db8::53", 0), ("2001:db8::54", 1)])
+@pytest.mark.ipv6_sockets
 def test_a_tentative_address_can_be_bound_but_not_an_absent_one(address, exit_code) -> None:
     script = f"import {sockets.__name__} as s; s.bind_all([s.Endpoint('{address}', 53)], 2)"
     with namespace() as inside:

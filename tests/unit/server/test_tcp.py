@@ -31,7 +31,9 @@ from rrdns.table.compiler import compile_table
 # --- Answering queries over TCP ---------------------------------------------------------------
 
 
-@pytest.mark.parametrize(("address", "slot"), [("127.0.0.1", TCP4), ("::1", TCP6)])
+@pytest.mark.parametrize(
+    ("address", "slot"), [("127.0.0.1", TCP4), pytest.param("::1", TCP6, marks=pytest.mark.ipv6)]
+)
 async def test_answers_hits_and_misses(kind: str, address: str, slot: int) -> None:
     async with serving(kind, address=address) as stage:
         reader, writer = await stage.connect()

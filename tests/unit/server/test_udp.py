@@ -153,6 +153,7 @@ def test_queries_from_before_the_socket_was_prepared_are_answered(make_loop: Mak
             shouter.recv(4096, socket.MSG_DONTWAIT)
 
 
+@pytest.mark.ipv6
 def test_ipv6_too(make_loop: MakeLoop) -> None:
     for bound_to in ("::", "::1"):
         loop, port = make_loop(bound_to, free_port("::1"))

@@ -47,6 +47,7 @@ def test_a_miss_is_answered_from_the_queried_address(make_loop: MakeLoop, addres
             assert asker.recv(4096) == expected(MISS, SNAPSHOT, turn=turn)
 
 
+@pytest.mark.ipv6
 def test_a_miss_over_ipv6(make_loop: MakeLoop) -> None:
     for bound_to in ("::1", "::"):
         loop, port = make_loop(bound_to)

@@ -26,7 +26,7 @@ def connects(path: Path) -> bool:
         return client.connect_ex(str(path)) == 0
 
 
-@pytest.mark.parametrize("address", ["127.0.0.1", "::1"])
+@pytest.mark.parametrize("address", ["127.0.0.1", pytest.param("::1", marks=pytest.mark.ipv6)])
 def test_port_0_takes_a_free_one_and_reports_it(address: str) -> None:
     bound = bind_tcp(Endpoint(address, 0))
     endpoint = tcp_endpoint(bound)

@@ -29,7 +29,7 @@ def test_an_address_that_can_be_bound_may_be_of_another_machine() -> None:
         ("192.0.2.53", "192.0.2.53", True),
         ("192.0.2.53", "192.0.2.54", False),
         ("127.0.0.9", "0.0.0.0", True),
-        ("::1", "::", True),
+        pytest.param("::1", "::", True, marks=pytest.mark.ipv6),
         ("192.0.2.53", "0.0.0.0", False),
     ],
 )

@@ -32,19 +32,20 @@ domains: [{{profile: default, names: [a.test]}}]
 
 
 @pytest.mark.parametrize(
-    ("listen", "first", "others", "place"),
+    ("listen", "first", "ns2_alias", "others", "place"),
     [
-        ("127.0.0.9:5399", "127.0.0.9", ["127.0.0.8", "::1"], 0),
-        ("127.0.0.8:5399", "127.0.0.9", ["127.0.0.9", "::1"], 1),
+        ("127.0.0.9:5399", "127.0.0.9", "::1", ["127.0.0.8", "::1"], 0),
+        ("127.0.0.8:5399", "127.0.0.9", "::1", ["127.0.0.9", "::1"], 1),
         # A wildcard bind covers all loopback addresses, but never a documentation address.
-        ("0.0.0.0:5399", "192.0.2.1", [], 0),
+        ("0.0.0.0:5399", "192.0.2.1", "127.0.0.6", [], 0),
+        pytest.param("0.0.0.0:5399", "192.0.2.1", "::1", [], 0, marks=pytest.mark.ipv6),
     ],
 )
 def test_the_others_are_in_the_configuration(
-    tmp_path: Path, listen: str, first: str, others: list[str], place: int
+    tmp_path: Path, listen: str, first: str, ns2_alias: str, others: list[str], place: int
 ) -> None:
     path = tmp_path / "rrdns.yaml"
-    path.write_text(TEXT.format(listen=listen, first=first))
+    path.write_text(TEXT.format(listen=listen, first=first).replace("::1", ns2_alias))
     config = load(path).config
     servers = tuple(Endpoint(address, 53) for address in others)
     expected = PeerKeyQuery(ZONE, servers, place, aliases=frozenset(servers[1:]))

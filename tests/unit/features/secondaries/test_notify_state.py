@@ -9,7 +9,7 @@ from rrdns.model.endpoints import Endpoint
 @pytest.mark.parametrize(
     ("address", "source", "own"),
     [("127.0.0.1", "127.0.0.5", "127.0.0.5"), ("127.0.0.1", "192.0.2.1", "0.0.0.0"),
-     ("::1", None, "::")],
+     pytest.param("::1", None, "::", marks=pytest.mark.ipv6_sockets)],
 )  # fmt: skip
 def test_the_source_is_ours(address: str, source: str | None, own: str) -> None:
     with socket_to(Endpoint(address, 53), source) as sender:
