@@ -15,7 +15,8 @@ BUILT := --quiet --disable-pip-version-check --no-build-isolation --no-deps --no
 # `make test ARGS=tests/e2e` runs only those tests, slow ones too, without the coverage requirement.
 ARGS ?=
 # The number of pytest workers. It exceeds the number of cores, because many tests wait for servers.
-JOBS ?= $(shell expr 3 \* $$(nproc))
+# It is capped, because nproc may count all of the host's cores despite a container's CPU quota.
+JOBS ?= $(shell jobs=$$((3 * $$(nproc))); echo $$((jobs < 12 ? jobs : 12)))
 # Measuring coverage slows the tests down, so only `make test-all` does it by default.
 COVERAGE ?= $(if $(filter test-all,$(MAKECMDGOALS)),1)
 BENCH_ARGS ?=

@@ -6,6 +6,8 @@ import subprocess
 from collections.abc import Callable
 from pathlib import Path
 
+import pytest
+
 from tools.lock import PYTHONS
 
 ROOT = Path(__file__).parents[2]
@@ -57,3 +59,16 @@ def test_help_lists_every_target(require_program: Callable[[str], str]) -> None:
     phony = re.findall(r"^\.PHONY: (.*)$", text, re.MULTILINE)
     steps = re.findall(r"^(_[a-z]+):", text, re.MULTILINE)
     assert set(" ".join(phony).split()) == {*targets, *steps}
+
+
+@pytest.mark.parametrize(
+    ("cores", "words", "jobs"), [(1, [], 3), (4, [], 12), (64, [], 12), (64, ["JOBS=40"], 40)]
+)
+def test_the_default_number_of_workers_is_capped(
+    require_program, tmp_path, monkeypatch, cores, words, jobs
+) -> None:
+    nproc = tmp_path / "nproc"
+    nproc.write_text(f"#!/bin/sh\necho {cores}\n")
+    nproc.chmod(0o755)
+    monkeypatch.setenv("PATH", str(tmp_path), prepend=os.pathsep)
+    assert f"JOBS={jobs} " in make(require_program, "--dry-run", "--old-file=setup", "test", *words)
