@@ -50,9 +50,16 @@ help: ## show this list
 
 setup: $(STAMP) ## install rrdns and its development tools into .venv
 
+# Checks `requires-python` before pip can, because a .venv keeps the interpreter that created it.
+CHECK_PYTHON := import sys; version = sys.version_info[:3]; \
+  sys.exit(0 if version >= (3, 11) and version != (3, 14, 1) else \
+  "rrdns needs Python 3.11 or later (except 3.14.1), but this is Python %d.%d.%d. \
+  Choose another with PYTHON=, for example: make setup PYTHON=python3.11" % version)
+
 # pip and the build tools start several times, so let them cache their bytecode.
 $(RUNS) $(STAMP): export PYTHONDONTWRITEBYTECODE :=
 $(RUNS): $(addprefix requirements/,pip.txt build.txt run.txt) pyproject.toml setup.py $(NATIVE)
+	@$(PYTHON) -c '$(CHECK_PYTHON)'
 	@echo "Setting up .venv, which takes up to a minute:"
 	@echo "- a Python environment"
 	@$(PYTHON) -m venv .venv

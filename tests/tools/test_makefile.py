@@ -2,11 +2,15 @@
 
 import os
 import re
+import shlex
 import subprocess
+import sys
+import tomllib
 from collections.abc import Callable
 from pathlib import Path
 
 import pytest
+from packaging.specifiers import SpecifierSet
 
 from tools.lock import PYTHONS
 
@@ -72,3 +76,42 @@ def test_the_default_number_of_workers_is_capped(
     nproc.chmod(0o755)
     monkeypatch.setenv("PATH", str(tmp_path), prepend=os.pathsep)
     assert f"JOBS={jobs} " in make(require_program, "--dry-run", "--old-file=setup", "test", *words)
+
+
+@pytest.fixture
+def source(tmp_path: Path) -> Path:
+    """A directory with the files that `make setup` depends on, and without a .venv."""
+    for name in ("Makefile", "pyproject.toml", "setup.py", "requirements"):
+        (tmp_path / name).symlink_to(ROOT / name)
+    return tmp_path
+
+
+@pytest.mark.parametrize("version", ["3.9.2", "3.10.12", "3.11.0", "3.14.1", "3.14.2"])
+def test_an_unsupported_python_is_refused_before_venv_is_created(
+    require_program, source: Path, version: str
+) -> None:
+    numbers = tuple(map(int, version.split(".")))
+    (source / "sitecustomize.py").write_text(f"import sys; sys.version_info = {numbers}")
+    # This stub ends the set-up before it installs anything.
+    (source / "venv.py").write_text("import os, sys; os.mkdir('.venv'); sys.exit(1)")
+    done = subprocess.run(
+        [require_program("make"), "setup", f"PYTHON={shlex.quote(sys.executable)}"],
+        cwd=source,
+        env={"PATH": os.environ["PATH"], "PYTHONPATH": str(source)},
+        capture_output=True,
+        text=True,
+        timeout=60,
+        check=False,
+    )
+    project = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]
+    is_supported = version in SpecifierSet(project["requires-python"])
+    assert (source / ".venv").exists() == is_supported
+    assert (f"Python {version}. Choose another with PYTHON=" in done.stderr) != is_supported
+
+
+def test_an_existing_venv_needs_no_other_python(require_program) -> None:
+    commands = make(
+        require_program, "--dry-run", "--old-file=.venv/.runs", "test", "PYTHON=python3.10"
+    )
+    assert "tools.run_tests" in commands
+    assert "python3.10" not in commands
