@@ -36,8 +36,8 @@ ALL_EXTRAS := $(patsubst requirements/run-%.txt,%,$(wildcard requirements/run-*.
 LOCAL ?= /usr/local
 UNITS ?= /etc/systemd/system
 ZSH ?= site-functions
-INSTALLED = $(DESTDIR)$(PREFIX)/.venv
-SHARE = $(DESTDIR)$(LOCAL)/share
+INSTALLED = "$(DESTDIR)"$(PREFIX)/.venv
+SHARE = "$(DESTDIR)"$(LOCAL)/share
 
 # The sources of the extensions, which are rebuilt when one of them changes.
 NATIVE := $(wildcard $(foreach at,rrdns/*/_* rrdns/*/*/_* rrdns/*/native/* rrdns/*/*/native/*,$(at).pyx $(at).pxd $(at).pxi))
@@ -115,7 +115,7 @@ define test-with
 $(BIN)/python -m venv --clear build/$(1)
 $(BIN)/uv pip install --quiet --python build/$(1)/bin/python --all-extras --group dev \
   --resolution $(2) -r pyproject.toml
-PYTHONPATH=$(CURDIR) build/$(1)/bin/python -m pytest $(or $(ARGS),tests/unit)
+PYTHONPATH="$(CURDIR)" build/$(1)/bin/python -m pytest $(or $(ARGS),tests/unit)
 endef
 
 simulate: setup ## replay a sequence of the health simulation: ARGS="samples dead-filter:1"
@@ -187,7 +187,7 @@ install: $(if $(WHEEL),,wheel) ## install into PREFIX=/opt/rrdns, with units and
 	  $(EXTRAS:%=-r requirements/run-%.txt)
 	$(INSTALLED)/bin/python -m pip install $(BUILT) --force-reinstall \
 	  $(or $(WHEEL),build/wheel/*.whl)
-	install -d $(DESTDIR)/etc/rrdns $(DESTDIR)$(UNITS) $(DESTDIR)$(LOCAL)/bin \
+	install -d "$(DESTDIR)"/etc/rrdns "$(DESTDIR)"$(UNITS) "$(DESTDIR)"$(LOCAL)/bin \
 	  $(SHARE)/bash-completion/completions $(SHARE)/zsh/$(ZSH) $(SHARE)/fish/vendor_completions.d
 	for shell in bash/bash-completion/completions/rrdns zsh/zsh/$(ZSH)/_rrdns \
 	  fish/fish/vendor_completions.d/rrdns.fish; do \
@@ -198,18 +198,18 @@ install: $(if $(WHEEL),,wheel) ## install into PREFIX=/opt/rrdns, with units and
 	@# Remove DESTDIR from the paths in the environment, which will run from PREFIX.
 	find $(INSTALLED)/bin $(INSTALLED)/pyvenv.cfg -type f \
 	  -exec sed -i 's|$(DESTDIR)$(PREFIX)|$(PREFIX)|g' {} +
-	ln -sfn $(PREFIX)/.venv/bin/rrdns $(DESTDIR)$(LOCAL)/bin/rrdns
+	ln -sfn $(PREFIX)/.venv/bin/rrdns "$(DESTDIR)"$(LOCAL)/bin/rrdns
 	install -D -m 644 man/rrdns.1 $(SHARE)/man/man1/rrdns.1
 	install -D -m 644 man/rrdns.yaml.5 $(SHARE)/man/man5/rrdns.yaml.5
-	sed 's|/opt/rrdns|$(PREFIX)|g' systemd/rrdns.service >$(DESTDIR)$(UNITS)/rrdns.service
-	install -m 644 systemd/rrdns.socket $(DESTDIR)$(UNITS)
-	test -e $(DESTDIR)/etc/rrdns/rrdns.yaml \
-	  || install -m 644 config/delegated-names.yaml $(DESTDIR)/etc/rrdns/rrdns.yaml
+	sed 's|/opt/rrdns|$(PREFIX)|g' systemd/rrdns.service >"$(DESTDIR)"$(UNITS)/rrdns.service
+	install -m 644 systemd/rrdns.socket "$(DESTDIR)"$(UNITS)
+	test -e "$(DESTDIR)"/etc/rrdns/rrdns.yaml \
+	  || install -m 644 config/delegated-names.yaml "$(DESTDIR)"/etc/rrdns/rrdns.yaml
 
 deb: ## build a Debian package of rrdns with all its libraries into dist/
 	rm -rf build/debian
 	@# Bytecode from pip would name the build directory, so deploy/debian/pack compiles it.
-	PIP_COMPILE=0 $(MAKE) install DESTDIR=$(CURDIR)/build/debian PREFIX=/usr/lib/rrdns LOCAL=/usr \
+	PIP_COMPILE=0 $(MAKE) install DESTDIR="$(CURDIR)"/build/debian PREFIX=/usr/lib/rrdns LOCAL=/usr \
 	  UNITS=/usr/lib/systemd/system ZSH=vendor-completions EXTRAS="$(ALL_EXTRAS)" \
 	  PYTHON="$$(readlink -f /usr/bin/python3)"
 	deploy/debian/pack build/debian dist

@@ -201,7 +201,7 @@ def test_make_install_can_go_elsewhere_and_keeps_a_configuration() -> None:
     said = run(*command, "WHEEL=rrdns.whl", "PREFIX=/srv/dns", "DESTDIR=/tmp/root")
     assert "sed 's|/opt/rrdns|/srv/dns|g'" in said
     assert "--require-hashes -r requirements/run.txt" in said
-    kept = "test -e /tmp/root/etc/rrdns/rrdns.yaml"
+    kept = 'test -e "/tmp/root"/etc/rrdns/rrdns.yaml'
     assert re.search(rf"^{kept}[ \\\n]+\|\| install .*/rrdns.yaml$", said, re.MULTILINE), said
 
 

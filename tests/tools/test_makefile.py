@@ -81,9 +81,24 @@ def test_the_default_number_of_workers_is_capped(
 @pytest.fixture
 def source(tmp_path: Path) -> Path:
     """A directory with the files that `make setup` depends on, and without a .venv."""
+    directory = tmp_path / "my rrdns"
+    directory.mkdir()
     for name in ("Makefile", "pyproject.toml", "setup.py", "requirements"):
-        (tmp_path / name).symlink_to(ROOT / name)
-    return tmp_path
+        (directory / name).symlink_to(ROOT / name)
+    return directory
+
+
+@pytest.mark.parametrize("target", ["deb", "test-lowest"])
+def test_a_source_path_with_a_space_stays_one_word(
+    require_program, source: Path, target: str
+) -> None:
+    commands = make(
+        require_program, f"--directory={source}", "--no-print-directory", "--dry-run", target
+    )
+    words = shlex.split(re.sub(r"(?m)^#.*", "", commands))
+    paths = [word for word in words if str(source.parent) in word]
+    assert paths
+    assert all(str(source) in path for path in paths)
 
 
 @pytest.mark.parametrize("version", ["3.9.2", "3.10.12", "3.11.0", "3.14.1", "3.14.2"])
