@@ -52,7 +52,9 @@ def test_ci_runs_the_quick_hidden_and_slow_tests(require_program: Callable[[str]
 
 
 def test_ci_repeats_the_tests_on_the_newest_python() -> None:
-    assert re.search(rf"make test PYTHON=\S*python{PYTHONS[-1]}", (ROOT / ".ci/run").read_text())
+    steps = rf"(?s)make setup PYTHON=\S*python{PYTHONS[-1]}\n(.*) make test\n"
+    [settings] = re.findall(steps, (ROOT / ".ci/run").read_text())
+    assert {"TZ", "FORCE_COLOR", "TMPDIR", "http_proxy"} <= set(re.findall(r"(\w+)=", settings))
 
 
 def test_help_lists_every_target(require_program: Callable[[str], str]) -> None:
