@@ -115,6 +115,9 @@ define test-with
 $(BIN)/python -m venv --clear build/$(1)
 $(BIN)/uv pip install --quiet --python build/$(1)/bin/python --all-extras --group dev \
   --resolution $(2) -r pyproject.toml
+@# The tests use the extensions of `make setup`, so this only shows that they can be built.
+RRDNS_NATIVE=$${RRDNS_NATIVE:-require} RRDNS_NATIVE_FLAGS="-O0 -g0" build/$(1)/bin/python setup.py \
+  --quiet build_ext --build-lib build/$(1)/native --build-temp build/$(1)/native
 PYTHONPATH="$(CURDIR)" build/$(1)/bin/python -m pytest $(or $(ARGS),tests/unit)
 endef
 
