@@ -49,7 +49,7 @@ def main() -> None:
     accepted.write_text(_ACCEPTED)
     words = {
         "LD_PRELOAD": str(runtime(_RUNTIME)),
-        "TSAN_OPTIONS": f"exitcode=66 suppressions={accepted}",
+        "TSAN_OPTIONS": f"exitcode=66 suppressions='{accepted}'",
         "PYTHONPATH": os.pathsep.join((str(ROOT), str(ROOT / "tests"))),
     }
     # ThreadSanitizer needs a fixed memory layout, so turn off address randomization.
