@@ -36,8 +36,10 @@ ALL_EXTRAS := $(patsubst requirements/run-%.txt,%,$(wildcard requirements/run-*.
 LOCAL ?= /usr/local
 UNITS ?= /etc/systemd/system
 ZSH ?= site-functions
-INSTALLED = "$(DESTDIR)"$(PREFIX)/.venv
-SHARE = "$(DESTDIR)"$(LOCAL)/share
+# DESTDIR may contain a space. Empty quotes would keep the shell from expanding ~ in the rest.
+STAGING = $(if $(DESTDIR),"$(DESTDIR)")
+INSTALLED = $(STAGING)$(PREFIX)/.venv
+SHARE = $(STAGING)$(LOCAL)/share
 
 # The sources of the extensions, which are rebuilt when one of them changes.
 NATIVE := $(wildcard $(foreach at,rrdns/*/_* rrdns/*/*/_* rrdns/*/native/* rrdns/*/*/native/*,$(at).pyx $(at).pxd $(at).pxi))
@@ -115,9 +117,11 @@ define test-with
 $(BIN)/python -m venv --clear build/$(1)
 $(BIN)/uv pip install --quiet --python build/$(1)/bin/python --all-extras --group dev \
   --resolution $(2) -r pyproject.toml
-@# The tests use the extensions of `make setup`, so this only shows that they can be built.
-RRDNS_NATIVE=$${RRDNS_NATIVE:-require} RRDNS_NATIVE_FLAGS="-O0 -g0" build/$(1)/bin/python setup.py \
-  --quiet build_ext --build-lib build/$(1)/native --build-temp build/$(1)/native
+@# The tests use the extensions of `make setup`. If it could build them, these versions must too.
+if $(BIN)/rrdns --version | grep --quiet native; then \
+  RRDNS_NATIVE=require RRDNS_NATIVE_FLAGS="-O0 -g0" build/$(1)/bin/python setup.py \
+    --quiet build_ext --build-lib build/$(1)/native --build-temp build/$(1)/native; \
+fi
 PYTHONPATH="$(CURDIR)" build/$(1)/bin/python -m pytest $(or $(ARGS),tests/unit)
 endef
 
@@ -190,7 +194,7 @@ install: $(if $(WHEEL),,wheel) ## install into PREFIX=/opt/rrdns, with units and
 	  $(EXTRAS:%=-r requirements/run-%.txt)
 	$(INSTALLED)/bin/python -m pip install $(BUILT) --force-reinstall \
 	  $(or $(WHEEL),build/wheel/*.whl)
-	install -d "$(DESTDIR)"/etc/rrdns "$(DESTDIR)"$(UNITS) "$(DESTDIR)"$(LOCAL)/bin \
+	install -d $(STAGING)/etc/rrdns $(STAGING)$(UNITS) $(STAGING)$(LOCAL)/bin \
 	  $(SHARE)/bash-completion/completions $(SHARE)/zsh/$(ZSH) $(SHARE)/fish/vendor_completions.d
 	for shell in bash/bash-completion/completions/rrdns zsh/zsh/$(ZSH)/_rrdns \
 	  fish/fish/vendor_completions.d/rrdns.fish; do \
@@ -201,13 +205,13 @@ install: $(if $(WHEEL),,wheel) ## install into PREFIX=/opt/rrdns, with units and
 	@# Remove DESTDIR from the paths in the environment, which will run from PREFIX.
 	find $(INSTALLED)/bin $(INSTALLED)/pyvenv.cfg -type f \
 	  -exec sed -i 's|$(DESTDIR)$(PREFIX)|$(PREFIX)|g' {} +
-	ln -sfn $(PREFIX)/.venv/bin/rrdns "$(DESTDIR)"$(LOCAL)/bin/rrdns
+	ln -sfn $(PREFIX)/.venv/bin/rrdns $(STAGING)$(LOCAL)/bin/rrdns
 	install -D -m 644 man/rrdns.1 $(SHARE)/man/man1/rrdns.1
 	install -D -m 644 man/rrdns.yaml.5 $(SHARE)/man/man5/rrdns.yaml.5
-	sed 's|/opt/rrdns|$(PREFIX)|g' systemd/rrdns.service >"$(DESTDIR)"$(UNITS)/rrdns.service
-	install -m 644 systemd/rrdns.socket "$(DESTDIR)"$(UNITS)
-	test -e "$(DESTDIR)"/etc/rrdns/rrdns.yaml \
-	  || install -m 644 config/delegated-names.yaml "$(DESTDIR)"/etc/rrdns/rrdns.yaml
+	sed 's|/opt/rrdns|$(PREFIX)|g' systemd/rrdns.service >$(STAGING)$(UNITS)/rrdns.service
+	install -m 644 systemd/rrdns.socket $(STAGING)$(UNITS)
+	test -e $(STAGING)/etc/rrdns/rrdns.yaml \
+	  || install -m 644 config/delegated-names.yaml $(STAGING)/etc/rrdns/rrdns.yaml
 
 deb: ## build a Debian package of rrdns with all its libraries into dist/
 	rm -rf build/debian

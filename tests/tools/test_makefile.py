@@ -132,3 +132,8 @@ def test_an_existing_venv_needs_no_other_python(require_program) -> None:
     )
     assert "tools.run_tests" in commands
     assert "python3.10" not in commands
+
+
+def test_install_leaves_a_tilde_for_the_shell_to_expand(require_program) -> None:
+    commands = make(require_program, "--dry-run", "install", "LOCAL=~/.local")
+    assert "deploy/install-manual ~/.local/share\n" in commands
