@@ -1,11 +1,13 @@
 """A renewal of signatures never puts outdated records level with a peer's later ones."""
 
 from dataclasses import replace
+from unittest.mock import AsyncMock
 
 import pytest
 from support.worlds.signing import DAY, NOW, signed
 from support.worlds.tables import CONFIGURATION, configure
 
+from rrdns.features.secondaries import record_watch
 from rrdns.features.secondaries import watch as module
 from rrdns.features.secondaries.contents import soa_of, zone_at
 from rrdns.features.secondaries.differences import serial_of
@@ -60,6 +62,8 @@ def test_outdated_records_are_renewed_just_below_the_others(
 async def test_records_are_outdated_while_a_peer_has_other_ones_of_a_later_edition(
     monkeypatch: pytest.MonkeyPatch, holder: Name | str
 ) -> None:
+    # The peer's address is an example, so a real query would leave this machine and time out.
+    monkeypatch.setattr(record_watch, "query_server", AsyncMock(return_value=None))
     publisher = Publisher(configure(TEXT, FILES))
     serials, evidence = ZoneSerials(publisher, Serials()), Evidence()
     publisher.set_inputs(number=serials.numbered, signed=lambda each: signed(each, now=NOW))
