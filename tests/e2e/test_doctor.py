@@ -134,6 +134,7 @@ def test_doctor_names_the_fault_at_the_parent(lab: Lab, records: str, codes: set
     assert (done.returncode, report["unchecked"]) == (1 if codes else 0, unchecked)
 
 
+@pytest.mark.slow
 def test_doctor_finds_a_mistyped_name_server_of_a_profile(lab: Lab) -> None:
     path = lab.directory / "profile.yaml"
     path.write_text(f"""{lab.path.read_text().replace("ns1:", "NS1:")}\

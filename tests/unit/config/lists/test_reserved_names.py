@@ -1,6 +1,8 @@
 """Tests which names cannot be filtered domains because they collide with a zone."""
 
+import pytest
 from support.worlds.snapshots import contents, host
+from support.worlds.tables import configure
 from support.worlds.wholezones import PLAIN, WHOLE
 
 from rrdns.config.lists.reserved_names import (
@@ -66,3 +68,19 @@ def test_refused_names_have_a_message() -> None:
     assert list(refused) == [long, APEX]
     assert refused[APEX] == "example.com is taken: remove it"
     assert refused[long].endswith(" is too long for a mail domain: remove it")
+
+
+@pytest.mark.parametrize(("at_apex", "at_cut"), [("NS1", "ns1"), ("ns1", "NS1")])
+def test_a_delegation_to_ourselves_is_recognised_despite_capitals(at_apex, at_cut):
+    config = configure(f"""\
+nodes: {{filter1: 192.0.2.11}}
+domains: [{{names: [shop.example.com]}}]
+profiles:
+  default: {{nameservers: [ns1.example.com], mx: [10 mx1.example.com]}}
+zones:
+  example.com:
+    nameservers: {{{at_apex}: 192.0.2.53}}
+    hosts: {{mx1: {{role: primary}}}}
+    records: {{shop: {{type: NS, value: {at_cut}.example.com.}}}}
+""")
+    assert from_text("shop.example.com.") in config.domains

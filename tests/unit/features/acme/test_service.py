@@ -175,6 +175,20 @@ delegated:
         yield acme
 
 
+@pytest.mark.parametrize("records", ["", '"@": {type: TXT, value: text}'])
+async def test_a_zone_without_name_servers_takes_a_challenge(monkeypatch, records):
+    monkeypatch.setattr(propagation, "_DNS_PORT", 53)
+    config = configure(f"""
+server: {{listen: ["127.0.0.3:53"]}}
+nodes: {{one: 192.0.2.11}}
+zones:
+  example.com: {{hosts: {{mx1: {{role: primary}}}}, records: {{{records}}}}}
+""")
+    async with started(server=config.server, zones=config.zones, transfers=None) as (_, acme):
+        result = await acme.set_texts("mx1.example.com", ["one"], 60)
+    assert result == {"troubles": [], "unconfirmed": []}
+
+
 async def test_name_servers_outside_our_zones_are_checked(monkeypatch):
     async with with_name_servers(monkeypatch, "ns a") as acme:
         result = await acme.set_texts("mx1.example.com", ["one"], 60)

@@ -140,6 +140,16 @@ async def test_without_others_the_names_of_all_servers_are_reported(stage: Stage
             await (await service.features.require("peers")).compare([])
 
 
+@pytest.mark.parametrize("records", ["", '"@": {type: TXT, value: text}'])
+async def test_a_drain_works_beside_a_zone_without_name_servers(stage: Stage, records: str) -> None:
+    stage.write(ONE, TWO, check="none")
+    zone = f"  a.test: {{hosts: {{mx1: {{role: primary}}}}, records: {{{records}}}}}\n"
+    stage.path.write_text(stage.path.read_text().replace("zones:\n", f"zones:\n{zone}"))
+    async with stage.running() as service:
+        done = await service.override(OverrideRequest("server2", Verdict.DOWN))
+    assert done.name_servers == ("ns1.example.com", "ns2.example.com")
+
+
 async def test_a_name_server_is_reported_once_however_it_is_spelled(stage: Stage) -> None:
     stage.write(ONE, TWO, check="none")
     zone = "  a.test: {nameservers: {NS1.example.com.: []}, hosts: {mx1: {role: primary}}}\n"
