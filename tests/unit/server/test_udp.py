@@ -232,11 +232,13 @@ def test_tables_change_under_load_and_no_query_is_lost(make_loop: MakeLoop) -> N
     loop.start()
     queries = 2000
     done = threading.Event()
+    # A thread that publishes without a limit can keep the GIL from this one for minutes.
+    allowed = threading.Semaphore(0)
     tables = [compile_table(make_snapshot(CONFIG, SERVER1_DOWN), 2, TABLE), TABLE]
 
     def publish() -> None:
         number = 0
-        while not done.is_set():
+        while allowed.acquire() and not done.is_set():
             loop.publish(tables[number % 2])
             number += 1
 
@@ -245,12 +247,14 @@ def test_tables_change_under_load_and_no_query_is_lost(make_loop: MakeLoop) -> N
     try:
         with client(port) as asker:
             for ident in range(queries):
+                allowed.release(11)
                 asker.send(make_query(MX1, ident=ident))
                 reply = asker.recv(4096)
                 assert reply[:2] == ident.to_bytes(2, "big")
                 assert first_address(reply)[-1] in (11, 21, 31)
     finally:
         done.set()
+        allowed.release()
         publisher.join()
     assert sum(loop.executor.leads().values()) == queries
 
