@@ -28,7 +28,7 @@ PORT = click.IntRange(0, 65535)
     "--strict",
     is_flag=True,
     help="Never fall back to the last accepted configuration: exit if this one is invalid, and"
-    " apply it even if it has lost many zones or domains.",
+    " apply it even if it has lost all hosts, or many zones or domains.",
 )
 @config_option()
 @click.pass_obj
@@ -36,8 +36,9 @@ def serve(path: str, strict: bool) -> None:
     """Run the server in the foreground until SIGTERM or Ctrl-C.
 
     The server logs `ready` once it answers queries. SIGHUP reloads the configuration. Invalid
-    lines in a domain file are logged and skipped. If the configuration is invalid, or has lost many
-    zones or domains, the server starts with the last accepted one, and `rrdns status` reports that.
+    lines in a domain file are logged and skipped. If the configuration is invalid, or has lost all
+    hosts or many zones or domains, the server starts with the last accepted one, and `rrdns status`
+    reports that.
 
     \b
     Example: rrdns serve -c /etc/rrdns/rrdns.yaml

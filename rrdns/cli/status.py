@@ -104,7 +104,11 @@ def _show_tables(server: client.Server, watch: bool) -> None:
 
 
 @click.command("reload")
-@click.option("--accept", is_flag=True, help="Reload even if this removes many zones or domains.")
+@click.option(
+    "--accept",
+    is_flag=True,
+    help="Reload even if this removes all hosts, or many zones or domains.",
+)
 @json_option
 @config_option()
 @click.pass_obj

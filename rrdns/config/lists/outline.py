@@ -39,6 +39,10 @@ class Outline:
             [(feed.name, feed.zones) for feed in config.intake.feeds],
         )
         digest = sha256(repr(parts).encode())
+        # A former host's name stays reserved if it has other records. This is not one of `parts`,
+        # so that the digests that earlier releases saved for servers with hosts still match.
+        if not any(config.hosts()):
+            digest.update(b"no hosts")
         # The loader checks each domain file. Only the losses of several files can add up to more.
         for name in sorted(texts) if len(texts) > 1 else ():
             digest.update(texts[name])

@@ -1,4 +1,4 @@
-"""The refusal of a configuration that loses zones or domains, and the advice to accept it."""
+"""The refusal of a configuration that loses zones, domains or hosts, and how to accept it."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
@@ -38,7 +38,7 @@ class Refusal:
 
 
 class LossError(ConfigError):
-    """A reload was refused, because it loses zones or domains."""
+    """A reload was refused, because it loses zones, domains or hosts."""
 
     def __init__(self, refused: Refusal) -> None:
         super().__init__([refused.problem()])

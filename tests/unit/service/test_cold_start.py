@@ -1,8 +1,10 @@
 """Tests that a server that starts with a broken configuration uses the last accepted one."""
 
+import asyncio
 import os
 import pwd
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 from unittest.mock import Mock
 
@@ -266,3 +268,27 @@ async def test_no_warning_of_a_restart_that_would_undo_nothing(
     assert not state.exists()
     assert _domains(load_or_recall(str(stage.path))) == []
     assert not [each for each in done.warnings if "a restart would undo" in each]
+
+
+async def test_a_file_that_is_cut_off_before_its_hosts_must_be_accepted(
+    stage: Stage, rrdns
+) -> None:
+    state = stage.path.parent / "state"
+    state.mkdir()
+    _write(stage, state)
+    whole = stage.path.read_text().partition("profiles:")[0]
+    stage.path.write_text(whole)
+    loss = "hosts: all hosts are gone (mx1.example.com); if that is intended"
+    check = partial(asyncio.to_thread, rrdns, "check-config", "-c", str(stage.path))
+    async with stage.running(state_directory=str(state)) as service:
+        stage.path.write_text(whole.partition("    hosts:")[0])
+        assert (await service.reload()).refused
+        assert await stage.addresses() == {"127.0.4.1"}
+        assert loss in service.view().reload.last_error
+        assert loss in (await check()).output
+        restarted = load_or_recall(str(stage.path))
+        assert loss in restarted.stale
+        assert [to_text(host.name) for host in restarted.config.hosts()] == ["mx1.example.com."]
+        assert not (await service.reload(accept=True)).refused
+    assert loss not in (await check()).output
+    assert list(load_or_recall(str(stage.path)).config.hosts()) == []

@@ -1,4 +1,4 @@
-"""Tests for which losses of zones and domains a configuration is refused."""
+"""Tests for which losses of zones, domains and hosts a configuration is refused."""
 
 from dataclasses import replace
 
@@ -15,6 +15,12 @@ from rrdns.model.errors import Problem
 MANY = {"names": names(1000, "other")}
 OLD_URL, NEW_URL = "https://panel.test/v1", "https://panel.test/v2"
 OLD, NEW = {"url": {"url": OLD_URL}}, {"url": {"url": NEW_URL}}
+
+HOST = {"role": "primary"}
+MX_ZONE = {"example.com": OWN_ZONE | {"hosts": {"mx1": HOST, "mx2": HOST}}}
+HOSTS_GONE = "hosts: all hosts are gone (mx1.example.com, mx2.example.com)"
+STATIC = {"type": "A", "value": "192.0.2.9"}
+DELEGATED = {"type": "NS", "value": "ns.example.net."}
 
 
 @pytest.fixture
@@ -156,3 +162,41 @@ def test_a_refusal_names_all_that_accepting_applies_in_one_line(tmp_path):
         "one loss; another; the zone file own.zone has no records; accepting also applies the list"
         f" main.txt (all 9 domains are gone); {ACCEPT_ADVICE}"
     )
+
+
+@pytest.mark.parametrize(
+    ("zone", "is_refused"),
+    [
+        ({}, True),
+        ({"nameservers": OWN_ZONE["nameservers"]}, True),
+        ({"records": {"mx1": {"type": "TXT", "value": "v=spf1 -all"}}}, True),
+        ({"records": {"mx1": DELEGATED}}, True),
+        ({"records": {"mx1": DELEGATED, "mx2": DELEGATED}}, False),
+        ({"records": {"mx2": STATIC}}, False),
+        ({"records": {"*": STATIC}}, False),
+        ({"records": {"mx2": {"type": "AAAA", "value": "2001:db8::9"}}}, False),
+        ({"records": {"mx2": {"type": "CNAME", "value": "mx.example.net."}}}, False),
+        ({"hosts": {"mx2": HOST}}, False),
+        ({"hosts": {"renamed": HOST}}, False),
+    ],
+)
+def test_losing_all_hosts_counts_only_if_their_names_stop_resolving(served, zone, is_refused):
+    after = served(zones={"example.com": zone}, profiles={})
+    assert losses(served(zones=MX_ZONE), after) == [HOSTS_GONE] * is_refused
+    assert losses(after, after) == []
+
+
+def test_the_zone_of_the_hosts_may_move_to_another_server(served):
+    assert losses(served(zones=MX_ZONE), served(zones={"example.org": {}})) == []
+
+
+def test_a_listed_domain_that_replaces_the_zone_of_the_hosts_denies_them(served):
+    contents = {"api": content(["example.com"])}
+    after = served({"api": True}, contents=contents, zones={"example.org": {}})
+    assert losses(served(zones=MX_ZONE), after) == [HOSTS_GONE]
+
+
+@pytest.mark.parametrize(("owner", "expected"), [("mx1", []), ("www", [HOSTS_GONE])])
+def test_a_hosted_zone_may_keep_the_address_of_a_former_host(served, tmp_path, owner, expected):
+    write_zones(tmp_path / "zones", ["example.com"], f"{owner} A 192.0.2.9\n")
+    assert losses(served(zones=MX_ZONE), served({"zone_files": "zones/*"}, zones={})) == expected

@@ -1,7 +1,7 @@
 """Tests when a start has to load the last accepted configuration to look for losses."""
 
 import pytest
-from support.worlds.served import PROFILE, loaded, names, write_zones
+from support.worlds.served import OWN_ZONE, PROFILE, loaded, names, write_zones
 
 from rrdns.config.lists.outline import Outline
 
@@ -53,3 +53,11 @@ def test_hosted_zones_are_compared_by_name(tmp_path, had, has, expected):
         return loaded(tmp_path, {"zone_files": "zones/*"})
 
     assert _may_have_lost(load(had), load(has)) is expected
+
+
+def test_the_loss_of_all_hosts_counts_once_even_if_their_names_remain(tmp_path):
+    zone = OWN_ZONE | {"records": {"mx1": {"type": "TXT", "value": "v=spf1 -all"}}}
+    before = loaded(tmp_path, zones={"example.com": zone}, profiles={})
+    after = loaded(tmp_path, zones={"example.com": zone | {"hosts": {}}}, profiles={})
+    assert _may_have_lost(before, after)
+    assert not _may_have_lost(after, after)
