@@ -25,7 +25,8 @@ MACHINES = ("x86_64", "aarch64")
 
 def plan(document: Mapping[str, Any]) -> dict[str, list[str]]:
     """Return for each file of requirements/ the uv arguments that select its dependencies."""
-    extras = document["project"].get("optional-dependencies", {})
+    # The Debian package and the image install every run-*.txt, so the `dev` extra must not get one.
+    extras = [name for name in document["project"]["optional-dependencies"] if name != "dev"]
     return {
         EVERYTHING: ["pyproject.toml", "--all-extras", "--group=dev"],
         "run.txt": ["pyproject.toml"],

@@ -41,7 +41,7 @@ ROOT = Path(__file__).parents[2]
 # Files that a fresh clone lacks. Extensions built in place are copied on purpose, to check that the
 # sdist omits them.
 LOCAL = shutil.ignore_patterns(
-    ".*", "build", "dist", "bench", "__pycache__", "*.egg-info", "*.pyc", "*.lock"
+    ".*", "venv", "build", "dist", "bench", "__pycache__", "*.egg-info", "*.pyc", "*.lock"
 )
 # The one extension that the tests really compile, chosen because it needs most others'
 # declarations.

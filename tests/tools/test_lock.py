@@ -94,3 +94,20 @@ def test_the_files_can_be_installed_together_and_every_pin_has_hashes(file: str)
 
 def test_build_requirements_match_the_pins() -> None:
     assert DOCUMENT["build-system"]["requires"] == list(group("build"))
+
+
+def test_the_dev_extra_equals_the_dev_group_and_includes_the_other_extras() -> None:
+    extras = DOCUMENT["project"]["optional-dependencies"]
+    assert sorted(extras["dev"]) == sorted(group("dev"))
+    assert {one for extra in extras.values() for one in extra} == set(extras["dev"])
+
+
+@pytest.mark.parametrize("name", DOCUMENT["dependency-groups"])
+def test_no_group_fetches_rrdns_from_the_index(name: str) -> None:
+    assert "rrdns" not in {canonicalize_name(Requirement(text).name) for text in group(name)}
+
+
+def test_the_package_and_the_image_get_no_development_tools() -> None:
+    shipped = {one.name for file in FILES if file.startswith("run") for one in asked(file)}
+    assert "apprise" in shipped
+    assert "pytest" not in shipped
