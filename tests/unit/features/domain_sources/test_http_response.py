@@ -17,7 +17,8 @@ from rrdns.features.domain_sources.http_response import (
 )
 
 TEXT = b"".join(b"customer%d.test\n" % number for number in range(300))
-PACKED = gzip.compress(TEXT)
+# These bytes become test IDs, which must be the same in all workers, so they get no timestamp.
+PACKED = gzip.compress(TEXT, mtime=0)
 
 
 @pytest.mark.parametrize(
@@ -30,10 +31,10 @@ PACKED = gzip.compress(TEXT)
         (TEXT, "gzip"),
         # A file that is stored gzipped, served without Content-Encoding.
         (PACKED, ""),
-        (gzip.compress(PACKED), "gzip, gzip"),
+        (gzip.compress(PACKED, mtime=0), "gzip, gzip"),
         (PACKED, "gzip"),
         (PACKED, " X-GZIP "),
-        (gzip.compress(TEXT[:99]) + gzip.compress(TEXT[99:]) + b"\0\0", "gzip"),
+        (gzip.compress(TEXT[:99], mtime=0) + gzip.compress(TEXT[99:], mtime=0) + b"\0\0", "gzip"),
         (zlib.compress(TEXT), "deflate"),
         (zlib.compress(TEXT, wbits=-15), "deflate"),
     ],
