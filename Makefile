@@ -36,6 +36,11 @@ ALL_EXTRAS := $(patsubst requirements/run-%.txt,%,$(wildcard requirements/run-*.
 LOCAL ?= /usr/local
 UNITS ?= /etc/systemd/system
 ZSH ?= site-functions
+# Some shells pass on the ~ in DESTDIR=~/stage, and no shell expands it inside the quotes below.
+ifneq ($(filter ~%,$(firstword $(DESTDIR))),)
+TILDE := $(firstword $(subst /, ,$(DESTDIR)))
+override DESTDIR := $(patsubst $(TILDE)%,$(shell echo $(TILDE))%,$(DESTDIR))
+endif
 # DESTDIR may contain a space. Empty quotes would keep the shell from expanding ~ in the rest.
 STAGING = $(if $(DESTDIR),"$(DESTDIR)")
 INSTALLED = $(STAGING)$(PREFIX)/.venv
@@ -122,7 +127,7 @@ if $(BIN)/rrdns --version | grep --quiet native; then \
   RRDNS_NATIVE=require RRDNS_NATIVE_FLAGS="-O0 -g0" build/$(1)/bin/python setup.py \
     --quiet build_ext --build-lib build/$(1)/native --build-temp build/$(1)/native; \
 fi
-PYTHONPATH="$(CURDIR)" build/$(1)/bin/python -m pytest $(or $(ARGS),tests/unit)
+PYTHONPATH="$(CURDIR)" build/$(1)/bin/python -m pytest -m "slow or not slow" $(or $(ARGS),tests/unit)
 endef
 
 simulate: setup ## replay a sequence of the health simulation: ARGS="samples dead-filter:1"

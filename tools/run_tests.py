@@ -19,6 +19,8 @@ INSTALL_COMMAND = "tools/install_test_programs"
 # The tests that needed an optional program in the last `make test`, one on each line.
 _PROGRAM_USERS = packages.ROOT / "build/program-users.txt"
 _QUICK = ("-m", "not slow", "--quiet")
+# Without `-m`, the slow tests of a directory are left out. A later `-m` overrides this one.
+_WITH_SLOW = ("-m", "slow or not slow")
 _COVERAGE = ("--cov=rrdns", "--cov-branch", "--cov-report=")
 # Keep the collection order, which starts the longest test files first.
 _PARALLEL = ("--dist=loadfile", "--no-loadscope-reorder", "--durations=10")
@@ -86,7 +88,7 @@ def run_hidden(jobs: str, arguments: Sequence[str]) -> Result:
         users = sorted(set(_PROGRAM_USERS.read_text().splitlines()))
         arguments = [*_QUICK, *_PARALLEL, f"--numprocesses={jobs}", *users]
     # Skips are expected here, so report only failures and errors.
-    return run_pytest(["--hide-programs", "-rfE", *arguments])[0]
+    return run_pytest(["--hide-programs", "-rfE", *_WITH_SLOW, *arguments])[0]
 
 
 def summary(skipped: int, *, is_root: bool) -> str:
@@ -122,7 +124,7 @@ def main(arguments: Sequence[str]) -> int:
             _PROGRAM_USERS.write_text("")
             result = run_quick(jobs, with_coverage=bool(os.environ.get("COVERAGE")))
         case _:
-            [result] = run_pytest(arguments)
+            [result] = run_pytest([*_WITH_SLOW, *arguments])
     print(summary(result.skipped, is_root=os.geteuid() == 0))  # noqa: T201
     return result.status
 

@@ -17,10 +17,10 @@ from tools.lock import PYTHONS
 ROOT = Path(__file__).parents[2]
 
 
-def make(require_program: Callable[[str], str], *words: str) -> str:
+def make(require_program: Callable[[str], str], *words: str, **variables: str) -> str:
     command = [require_program("make"), "--directory", str(ROOT), *words]
     # The make that runs this test passes its own variables on in the environment.
-    environment = {"PATH": os.environ["PATH"]}
+    environment = {"PATH": os.environ["PATH"], **variables}
     done = subprocess.run(
         command, env=environment, capture_output=True, text=True, timeout=60, check=False
     )
@@ -137,3 +137,22 @@ def test_an_existing_venv_needs_no_other_python(require_program) -> None:
 def test_install_leaves_a_tilde_for_the_shell_to_expand(require_program) -> None:
     commands = make(require_program, "--dry-run", "install", "LOCAL=~/.local")
     assert "deploy/install-manual ~/.local/share\n" in commands
+
+
+@pytest.mark.parametrize(
+    "destination", ["~", "~/stage", "~/my stage (2)", "~root/stage", "/~stage", "/my ~/stage"]
+)
+def test_install_expands_a_leading_tilde_in_destdir(require_program, monkeypatch, destination):
+    monkeypatch.setenv("HOME", "/home/my home")
+    expanded = Path(destination).expanduser()
+    commands = make(
+        require_program, "--dry-run", "install", f"DESTDIR={destination}", HOME=os.environ["HOME"]
+    )
+    assert f'deploy/install-manual "{expanded}"/usr/local/share\n' in commands
+    assert f"s|{expanded}/opt/rrdns|/opt/rrdns|g" in commands
+
+
+@pytest.mark.parametrize("target", ["test-lowest", "test-newest"])
+def test_other_library_versions_get_the_slow_tests_too(require_program, target) -> None:
+    commands = make(require_program, "--dry-run", "--old-file=setup", target)
+    assert 'pytest -m "slow or not slow" tests/unit\n' in commands
