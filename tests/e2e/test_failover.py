@@ -31,7 +31,7 @@ PHASE_SECONDS = 3.0
 
 @dataclass(frozen=True)
 class Node:
-    """One node, with an address in each family; `own` is the one that fails."""
+    """One node, with an address in each family; `fails` is the address that fails."""
 
     name: str
     kind: str

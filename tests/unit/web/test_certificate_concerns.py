@@ -90,3 +90,8 @@ def test_a_mismatch_stops_no_mail_after_dnssec_was_withdrawn():
 @pytest.mark.parametrize("result", [MISMATCH, expires(2)])
 def test_the_certificate_of_a_node_that_is_out_does_not_count(result):
     assert "concerns" not in status(view_of(result, MATCH, out={"192.0.2.0": Assessed.DOWN}))
+
+
+def test_a_tlsa_mismatch_is_critical_if_the_only_matching_node_is_out():
+    view = view_of(MATCH, MISMATCH, MISMATCH, out={"192.0.2.0": Assessed.DOWN})
+    assert checked(view) == (2, [f"{NO_RECORD}: b, c"])
