@@ -114,8 +114,9 @@ def lost_since_accepted(loaded: LoadResult, fetched: Lists = NO_LISTS) -> Compar
     after = decide(loaded.from_files, has, before)
     lost = losses(before, after)
     # Zones from primaries are slow to build. They can only excuse a loss, unless their sources
-    # have changed.
-    if lost or before.config.intake.feeds != config.intake.feeds:
+    # have changed, or they now answer for the former hosts.
+    are_hosts_gone = any(before.config.hosts()) and not any(config.hosts())
+    if lost or are_hosts_gone or before.config.intake.feeds != config.intake.feeds:
         lost = losses(_with_saved_zones(before), _with_saved_zones(after))
     if not lost:
         return None

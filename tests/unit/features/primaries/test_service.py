@@ -17,6 +17,7 @@ from support.waiting import DEADLINE_SECONDS, until
 from rrdns.features.primaries.store import PrimariesFile
 from rrdns.features.secondaries.model import TsigKey
 from rrdns.model.names import from_text
+from rrdns.service.cold_start import load_or_recall
 from rrdns.service.service import Service
 
 NS = "shop.test. 60 IN NS ns.panel.test."
@@ -323,3 +324,21 @@ async def test_accept_warns_if_it_cannot_save_a_catalog(
             may_fail.set()
             assert [error in each for each in warnings] == [True]
             assert SHOP not in service.publisher.config.zones
+
+
+async def test_a_restart_keeps_the_last_host_that_a_transferred_zone_would_deny(stage: Stage):
+    async with scripted(plainly(*_zone(7))) as primary:
+        _write(stage, primary)
+        cut = (
+            stage.path.read_text()
+            .replace("state_directory: null", f"state_directory: {stage.path.parent}")
+            .replace("    hosts:\n      mx1: {role: primary}\n", "")
+            .replace("mx1.example.com", "mx1.shop.test")
+        )
+        delegated = "delegated: {nameservers: [ns1.example.com], hosts: [mx1.shop.test]}\n"
+        stage.path.write_text(cut + delegated)
+        async with _running(stage) as service:
+            await _answers(stage, "www.shop.test.", "A", "192.0.2.7")
+            stage.path.write_text(cut)
+            assert (await service.reload()).refused
+    assert "all hosts are gone (mx1.shop.test)" in load_or_recall(str(stage.path)).stale
