@@ -9,6 +9,7 @@ from rrdns.config.hostnames import absolute
 from rrdns.config.report import Report
 from rrdns.features.alerts.model import AlertSettings
 from rrdns.features.alerts.schema import AlertsModel
+from rrdns.model.extras import not_installed
 from rrdns.model.names import suffix_offsets
 from rrdns.model.rrtypes import MX
 
@@ -75,8 +76,7 @@ def alert_settings(
         )
         report.warning(report.at("alerts", "url"), message)
     if alerts.apprise_file is not None and find_spec("apprise") is None:
-        message = "Apprise is not installed: run make install EXTRAS=apprise"
-        report.warning(report.at("alerts", "apprise_file"), message)
+        report.warning(report.at("alerts", "apprise_file"), not_installed("Apprise", "apprise"))
     if not (command or url or alerts.apprise_file):
         if not alerts.mail:
             return AlertSettings()

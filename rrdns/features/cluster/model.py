@@ -3,6 +3,7 @@
 from dataclasses import dataclass
 from typing import Final
 
+from rrdns.model.extras import not_installed
 from rrdns.model.settings import Section
 
 # How many down votes of cluster members remove an address from DNS: any, majority, all, or a
@@ -11,6 +12,8 @@ Quorum = str | int
 ANY: Final = "any"
 MAJORITY: Final = "majority"
 ALL: Final = "all"
+
+CLIENT_MISSING: Final = not_installed("the etcd client", "etcd")
 
 
 @dataclass(frozen=True, slots=True)

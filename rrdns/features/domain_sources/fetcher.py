@@ -17,6 +17,7 @@ from rrdns.config.files.reading import read_text
 from rrdns.config.lists.domains import parse_domain_file
 from rrdns.config.lists.wrong_file import what_else
 from rrdns.features.domain_sources.config import Origin
+from rrdns.model.extras import not_installed
 from rrdns.model.sources import Source
 from rrdns.model.texts import printable
 from rrdns.process.threads import in_background
@@ -131,10 +132,7 @@ def fetcher_for(source: Source) -> Fetcher | None:
         with _LIBRARIES:
             return kind.fetcher()
     except ImportError as error:
-        text = (
-            f"{error.name} is not installed: run make install EXTRAS={kind.extra}, or install the"
-            " Debian package"
-        )
+        text = not_installed(error.name or "a library", kind.extra) if kind.extra else str(error)
         raise FetchError(FailureReason.LOCAL, text) from None
 
 

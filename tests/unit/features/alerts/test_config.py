@@ -124,5 +124,7 @@ def test_the_parent_of_delegated_hosts_is_probably_filtered(
 def test_apprise_file_without_apprise_is_a_warning(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("rrdns.features.alerts.config.find_spec", lambda name: None)
     assert read("apprise_file: notify.urls")[1] == [
-        "warning: Apprise is not installed: run make install EXTRAS=apprise"
+        "warning: Apprise is not installed: in the source directory, run `make install"
+        " EXTRAS=apprise`, or `pip install '.[apprise]'` in rrdns's virtual environment; then"
+        " restart rrdns"
     ]

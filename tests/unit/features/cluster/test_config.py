@@ -1,5 +1,8 @@
 """Tests how the configuration section `cluster` is validated and turned into settings."""
 
+import sys
+
+import pytest
 from support.worlds.reports import make_report, said
 
 from rrdns.config.validation import check
@@ -41,3 +44,10 @@ def test_keys_that_need_each_other() -> None:
         "error: `certificate` and `key` must be set together",
         "info: without `ca`, the system's trusted CAs are used",
     ]
+
+
+@pytest.mark.parametrize("library", ["grpc", "aetcd"])
+def test_a_missing_library_is_a_warning(monkeypatch, library):
+    monkeypatch.setitem(sys.modules, library, None)
+    (message,) = read("endpoints: 'http://a.test:2379'")[1]
+    assert message.startswith("warning: the etcd client is not installed: ")

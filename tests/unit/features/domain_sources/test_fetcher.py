@@ -39,7 +39,7 @@ def test_text_that_may_hold_a_secret_is_not_shown() -> None:
 def test_a_missing_library_is_named_with_its_extra(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setitem(sys.modules, "sqlalchemy", None)
     with pytest.raises(
-        FetchError, match="sqlalchemy is not installed: run make install EXTRAS=sql"
+        FetchError, match=r"sqlalchemy is not installed: .*EXTRAS=sql.*pip install '\.\[sql\]'"
     ):
         fetcher_for(Source("a", "default", ORIGINS[SqlFetcher]))
 
