@@ -6,7 +6,7 @@ from types import MappingProxyType
 from typing import NamedTuple
 
 from rrdns.model.assessment import UNASSESSED, Assessment, Assessments, Failure
-from rrdns.model.hosts import OWN_ADDRESS, Host, Member, Policy
+from rrdns.model.hosts import OWN_ADDRESS, Host, Member
 from rrdns.model.names import to_text
 from rrdns.model.targets import Dane, Override, Verdict
 
@@ -86,8 +86,7 @@ def candidate(
     else:
         is_up = assessment.verdict is Verdict.UP
         standing = Eligibility.HEALTHY if is_up else Eligibility.UNVERIFIED
-    is_spare = not member.weight and host.policy == Policy.PROPORTIONAL
-    return Candidate(member, standing, assessment, override, is_spare)
+    return Candidate(member, standing, assessment, override, host.is_spare(member))
 
 
 def _is_unfit(host: Host, member: Member, assessment: Assessment) -> bool:

@@ -181,6 +181,18 @@ def test_a_host_without_members_answers_nothing() -> None:
             ["healthy", "healthy, kept in reserve: a lower tier has enough healthy addresses"],
         ),
         (
+            "u d 2u 2u 3u",
+            "",
+            percent(40),
+            [
+                "healthy, but its tier has fewer than 2 healthy addresses (min_healthy)",
+                "down",
+                "healthy",
+                "healthy",
+                "healthy, kept in reserve: a lower tier has enough healthy addresses",
+            ],
+        ),
+        (
             "d d 2d",
             "",
             count(1),
