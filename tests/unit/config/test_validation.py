@@ -6,12 +6,23 @@ from rrdns.config import validation
 from rrdns.config.validation import check
 
 ZONE = "  z: {nameservers: {ns.test.: []}}\n"
+METRICS = "unknown key: the address that serves the metrics belongs in `server.http`"
 
 
 @pytest.mark.parametrize(
     ("text", "path", "message"),
     [
         ("limts: {}\n", "limts", "unknown key: did you mean limits?"),
+        ("listen: 127.0.0.1:53\n", "listen", "unknown key: did you mean server.listen?"),
+        ("log: {level: debug}\n", "log", "unknown key: did you mean server.log?"),
+        ("metrics: {port: 9353}\n", "metrics", METRICS),
+        ("prometheus: true\n", "prometheus", METRICS),
+        ("server: {metrics: true}\n", "server.metrics", METRICS),
+        (
+            "cluster: {etcd: {endpoints: 'http://a:1', user: u}}\n",
+            "cluster.etcd.user",
+            "unknown key: did you mean username?",
+        ),
         ("server: {log: {x: 1}}\n", "server.log.x", "unknown key: the keys here are level, format"),
         (
             "profiles: {p: {nameservers: [ns.test.]}}\n",
