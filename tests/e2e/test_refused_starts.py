@@ -1,5 +1,6 @@
 """A failed start prints one clear line, or falls back to the last accepted configuration."""
 
+import json
 import os
 import socket
 import subprocess
@@ -18,6 +19,8 @@ DROP_CAPABILITIES = """\
 from ctypes import CDLL, c_uint32
 assert CDLL(None).capset((c_uint32 * 2)(0x20080522, 0), (c_uint32 * 6)()) == 0
 """
+# systemd names the journal's stream by its device and inode.
+JOURNAL = 'os.environ["JOURNAL_STREAM"] = "%d:%d" % (os.fstat({0}).st_dev, os.fstat({0}).st_ino)'
 
 
 @pytest.mark.parametrize("kind", [socket.SOCK_DGRAM, socket.SOCK_STREAM], ids=["udp", "tcp"])
@@ -61,6 +64,21 @@ def test_an_unreadable_file_is_one_clear_line(path: Path) -> None:
 def test_a_missing_domain_file_is_one_clear_line(path: Path) -> None:
     path.write_text(path.read_text().replace("names: [customer.test]", "file: nothere/domains.txt"))
     _refuses(rrdns("-c", str(path), "serve"), str(path.parent / "nothere/domains.txt"))
+
+
+@pytest.mark.parametrize(("descriptor", "priority"), [(2, "<3>"), (1, "")])
+def test_each_error_has_a_priority_only_if_stderr_is_the_journal(path, descriptor, priority):
+    path.write_text(f"{path.read_text()}colour: red\nshape: round\n")
+    done = rrdns("-c", str(path), "serve", prefix=prelude(JOURNAL.format(descriptor)))
+    assert done.returncode == 1
+    assert [line.partition(":")[0] for line in complaints(done)] == [f"{priority}{path}"] * 2
+
+
+def test_json_has_no_journal_priority(path):
+    words = ("-c", str(path), "status", "--json")
+    plain, journaled = rrdns(*words), rrdns(*words, prefix=prelude(JOURNAL.format(2)))
+    assert json.loads(plain.stdout)["error"]
+    assert (journaled.returncode, journaled.stdout) == (plain.returncode, plain.stdout)
 
 
 def test_a_broken_configuration_is_no_outage(path: Path, port: int) -> None:
