@@ -1,6 +1,8 @@
 """A compiled table shares memory with its predecessor and with the Python table."""
 
+import gc
 from dataclasses import replace
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
@@ -95,3 +97,22 @@ def test_options_are_taken_over_unless_they_changed(change):
     executor = executor_of(native(compile_table(snapshot, 2, TABLE), native(TABLE)))
     query = make_query(MX1, tail=opt(options=[(OPTION_NSID, b""), (OPTION_KEEPALIVE, b"")]))
     assert executor.execute(query, slot) == expected(query, snapshot, slot)
+
+
+@pytest.mark.parametrize("holder", ["_Domains", "_Block"])
+def test_buffers_are_released_when_a_reference_cycle_is_collected(holder):
+    from rrdns.executor import _native
+
+    first, second = bytearray(), bytearray()
+    source = SimpleNamespace(slots=first, blob=second, hashes=first, ends=second, records=b"")
+    # The collector clears the oldest object first, so the holder must be older than the cycle.
+    gc.collect()
+    cycle = [getattr(_native, holder)(source)]
+    cycle.append(cycle)
+    with pytest.raises(BufferError):
+        first.append(0)
+    del cycle
+    gc.collect()
+    first.append(1)
+    second.append(2)
+    assert first + second == b"\1\2"
