@@ -255,10 +255,12 @@ def _wait_until_back(
         )
         for line in report["warnings"]:
             result.warn(line)
+        # Without peers, only this server has checked the node anew, even in a cluster.
+        where = "all servers" if len(report["servers"]) > 1 else "this server"
         if report.get("passed", report["ok"] and not report["warnings"]):
-            result.say(f"{name}: healthy on all servers")
+            result.say(f"{name}: healthy on {where}")
         elif report["ok"]:
-            result.say(f"{name}: back in rotation on all servers, but not proved to work")
+            result.say(f"{name}: back in rotation on {where}, but not proved to work")
 
 
 def _is_effective(change: dict[str, Any]) -> bool:
