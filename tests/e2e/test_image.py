@@ -27,7 +27,6 @@ IMAGE, BASE = "localhost/rrdns", "localhost/base"
 NODES = {"server1": "192.0.2.11", "server2": "192.0.2.21"}
 MONITORING = "10.0.0.53"
 CONFIGURATION = """\
-server: {http: "0.0.0.0:9353"}
 health: {interval: 1s, helo: ns1.example.com}
 nodes:
   server1: {primary: 192.0.2.11}
@@ -94,8 +93,8 @@ def test_the_image_answers_fails_over_and_keeps_its_state(buildah: Buildah, tmp_
         namespace(*NODES.values(), MONITORING) as network,
         nodes_at(endpoints, tmp_path, network.command()) as nodes,
     ):
-        # As Docker does in the network of a container.
-        network.run("sysctl", "--write", "net.ipv4.ip_unprivileged_port_start=0")
+        # The namespace stands for the host's network.
+        network.run("sysctl", "--write", "net.ipv4.ip_unprivileged_port_start=53")
         serve = network.command(*inside, *settings["Entrypoint"], *settings["Cmd"])
         dig = Dig("127.0.0.1", prefix=network.command())
 
@@ -136,8 +135,8 @@ def test_the_image_answers_fails_over_and_keeps_its_state(buildah: Buildah, tmp_
             command = network.command(*inside, *check)
             return subprocess.run(command, capture_output=True, timeout=90).returncode == 0
 
-        # The second start has the settings for `--network host`.
-        (etc / "rrdns.yaml").write_text(CONFIGURATION.replace("0.0.0.0", MONITORING))
+        # The second start serves HTTP on another address, which needs another health check.
+        (etc / "rrdns.yaml").write_text(f'server: {{http: "{MONITORING}:9353"}}\n{CONFIGURATION}')
         assert not passes(documented_health_check())
         with background(serve, tmp_path / "second.log") as engine:
             engine.wait_for_output("ready listen=")
