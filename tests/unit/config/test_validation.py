@@ -3,7 +3,9 @@
 import pytest
 
 from rrdns.config import validation
+from rrdns.config.files.loader import load
 from rrdns.config.validation import check
+from rrdns.model.errors import ConfigError
 
 ZONE = "  z: {nameservers: {ns.test.: []}}\n"
 METRICS = "unknown key: the address that serves the metrics belongs in `server.http`"
@@ -185,3 +187,10 @@ def test_a_bare_name_under_domains_is_shown_the_right_form():
         "must be a mapping of keys and values, not a single value: write for example"
         " `- names: [customer.test]`, or `- file: domains.txt`"
     ]
+
+
+def test_an_sql_source_gets_no_hint_about_metrics(tmp_path):
+    path = tmp_path / "rrdns.yaml"
+    path.write_text("domains: [{sql: {url: 'sqlite:///a.db', query: select 1, metrics: true}}]\n")
+    with pytest.raises(ConfigError, match=r"sql\.metrics: unknown key: the keys here are"):
+        load(path)
