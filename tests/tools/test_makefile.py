@@ -3,6 +3,7 @@
 import os
 import re
 import shlex
+import stat
 import subprocess
 import sys
 import tomllib
@@ -156,3 +157,37 @@ def test_install_expands_a_leading_tilde_in_destdir(require_program, monkeypatch
 def test_other_library_versions_get_the_slow_tests_too(require_program, target) -> None:
     commands = make(require_program, "--dry-run", "--old-file=setup", target)
     assert 'pytest -m "slow or not slow" tests/unit\n' in commands
+
+
+# Replaces Python in `make install`. Like the real venv and pip, it creates files under the umask.
+PYTHON_STUB = """\
+#!/bin/sh -e
+case $2 in
+  venv) mkdir -p "$3/bin"; cp "$0" "$3/bin/python"; touch "$3/pyvenv.cfg" ;;
+  pip) mkdir -p "${0%/bin/python}/lib/package$$" ;;
+esac
+"""
+
+
+@pytest.mark.parametrize("prefix_exists", [False, True])
+def test_install_creates_readable_files_under_a_strict_umask(
+    require_program, tmp_path, prefix_exists
+):
+    python, stage = tmp_path / "python", tmp_path / "stage"
+    python.write_text(PYTHON_STUB)
+    python.chmod(0o755)
+    if prefix_exists:
+        (stage / "dns").mkdir(0o700, parents=True)
+        (stage / "dns/secret").touch(0o600)
+    private = set(stage.rglob("*"))
+    variables = [f"DESTDIR={stage}", "PREFIX=/dns", f"PYTHON={python}", "WHEEL=rrdns.whl"]
+    subprocess.run(
+        [require_program("make"), "install", *variables],
+        cwd=ROOT,
+        env={"PATH": os.environ["PATH"]},
+        umask=0o027,
+        timeout=60,
+        check=True,
+    )
+    assert len(list(stage.glob("dns/.venv/lib/*"))) == 2
+    assert {path for path in stage.rglob("*") if not path.lstat().st_mode & stat.S_IROTH} == private
