@@ -1,0 +1,94 @@
+"""The package's postinst tells `make install` from an operator's own units."""
+
+import shutil
+import subprocess
+from pathlib import Path
+
+import pytest
+
+ROOT = Path(__file__).parents[2]
+SERVICE = "etc/systemd/system/rrdns.service"
+SOCKET = "etc/systemd/system/rrdns.socket"
+RESTARTED = "restart rrdns.service\n"
+SOCKET_MANUAL = "install.md#listen-on-specific-addresses"
+# These simulate a running server with a valid configuration. They replace rm too, so that the
+# script cannot harm this machine.
+STUBS = {
+    "systemctl": f'if [ "$1" = is-enabled ] && [ -L "$DPKG_ROOT/{SERVICE}" ]; then echo masked; fi',
+    "deb-systemd-invoke": 'echo "$@"',
+    "rrdns": "",
+    "rm": "",
+}
+
+
+@pytest.fixture
+def root(tmp_path):
+    for directory in ("stubs", "run/systemd/system", "etc/systemd/system", "usr/local/bin"):
+        (tmp_path / directory).mkdir(parents=True)
+    for name, script in STUBS.items():
+        (tmp_path / "stubs" / name).write_text(f"#!/bin/sh\n{script}\n")
+        (tmp_path / "stubs" / name).chmod(0o755)
+    return tmp_path
+
+
+def postinst(root, old_version="0.6.0-1"):
+    done = subprocess.run(
+        ["sh", ROOT / "deploy/debian/postinst", "configure", old_version],
+        capture_output=True,
+        text=True,
+        check=True,
+        timeout=60,
+        env={"DPKG_ROOT": str(root), "PATH": f"{root}/stubs:/usr/bin:/bin"},
+    )
+    return done.stdout, done.stderr
+
+
+def write_units(root, command):
+    text = (ROOT / "systemd/rrdns.service").read_text()
+    (root / SERVICE).write_text(text.replace("/opt/rrdns/.venv/bin/rrdns", command))
+    shutil.copy(ROOT / "systemd/rrdns.socket", root / SOCKET)
+
+
+@pytest.mark.parametrize("earlier", [True, False])
+def test_a_first_installation_without_systemd_warns_of_an_earlier_one(root, earlier):
+    (root / "run/systemd/system").rmdir()
+    if earlier:
+        # The symlink left by `make install` must be detected even if it is dangling.
+        (root / "usr/local/bin/rrdns").symlink_to("/opt/rrdns/.venv/bin/rrdns")
+    output, warning = postinst(root, "")
+    assert ("rrdns:   rm /usr/local/bin/rrdns\n" in warning) is earlier
+    assert ("put your nodes and zones" in output) is not earlier
+    assert SOCKET_MANUAL in output + warning
+
+
+@pytest.mark.parametrize("prefix", ["/opt/rrdns", "/usr/local/lib/rrdns"])
+def test_the_units_of_make_install_are_reported_without_its_symlink(root, prefix):
+    write_units(root, f"{prefix}/.venv/bin/rrdns")
+    output, warning = postinst(root)
+    assert f"rrdns:   rm /{SERVICE} /{SOCKET}\n" in warning
+    assert output == ""
+
+
+@pytest.mark.parametrize(
+    "command",
+    [
+        "/usr/lib/rrdns/.venv/bin/rrdns",
+        "/usr/bin/taskset 1 /usr/bin/rrdns",
+        "/usr/local/bin/rrdns-wrapper",
+        "\nExecStart=-/usr/bin/rrdns",
+    ],
+)
+def test_an_upgrade_restarts_a_server_with_edited_units(root, command):
+    write_units(root, command)
+    assert postinst(root) == (RESTARTED, "")
+
+
+def test_an_upgrade_restarts_a_server_with_a_masked_socket(root):
+    (root / SOCKET).symlink_to("/dev/null")
+    assert postinst(root) == (RESTARTED, "")
+
+
+def test_an_upgrade_reports_that_it_cannot_restart_a_masked_service(root):
+    (root / SERVICE).symlink_to("/dev/null")
+    warning = "rrdns: rrdns.service is masked, so the old version is still running.\n"
+    assert postinst(root) == ("", warning)
