@@ -167,7 +167,7 @@ def test_queries_received_before_the_start_are_answered(
         pytest.param(
             "[::]:{port}",
             "::",
-            "set BindIPv6Only=ipv6-only in rrdns.socket",
+            "set BindIPv6Only=ipv6-only in rrdns.socket with `systemctl edit rrdns.socket`",
             marks=pytest.mark.ipv6_sockets,
         ),
     ],

@@ -1,5 +1,6 @@
 """Every link into the manual leads to a page and a heading that exist."""
 
+import ast
 import re
 from pathlib import Path
 
@@ -73,14 +74,22 @@ def test_the_runbooks_of_current_and_released_alert_rules() -> None:
 
 
 def test_the_pages_that_messages_and_examples_name() -> None:
-    sources = [*ROOT.glob("rrdns/**/*.py"), *ROOT.glob("config/*.yaml"), ROOT / "agent/rrdns-agent"]
+    modules = [path.read_text() for path in ROOT.glob("rrdns/**/*.py")]
+    # The parser joins a message's lines, which may split a link.
+    joined = [ast.unparse(ast.parse(text)) for text in modules if ".md" in text]
+    patterns = ("config/*.yaml", "agent/rrdns-agent", "systemd/*", "deploy/debian/*")
+    others = [path.read_text() for pattern in patterns for path in ROOT.glob(pattern)]
     links = {
         link
-        for path in sources
-        for link in re.findall(r"\bdocs/[\w-]+\.md(?:#[\w-]+)?", path.read_text())
+        for text in (*modules, *joined, *others)
+        for link in re.findall(r"\b(?:docs|doc/rrdns)/([\w-]+\.md(?:#[\w-]+)?)", text)
     }
-    assert "docs/go-live.md" in links
-    assert {link for link in links if _is_broken(link, ROOT / "README.md")} == set()
+    assert links >= {
+        "go-live.md",
+        "install.md#listen-on-specific-addresses",
+        "troubleshooting.md#a-quiet-site-is-paged",
+    }
+    assert {link for link in links if _is_broken(link, DOCS / "install.md")} == set()
 
 
 def test_the_readme_leads_to_every_page() -> None:

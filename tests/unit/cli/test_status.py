@@ -132,6 +132,11 @@ def test_no_server_is_reported_in_one_line_with_how_to_start_it(
     )
 
 
+def test_the_start_command_enables_the_service_but_not_the_socket(rrdns, config_path, monkeypatch):
+    monkeypatch.setattr(client, "runs_the_server", lambda: True)
+    assert "start it with: systemctl enable --now rrdns (" in rrdns("status").stderr
+
+
 def test_the_start_command_can_be_pasted(rrdns, config_path, monkeypatch):
     monkeypatch.setattr(client, "runs_the_server", lambda: False)
     copy = config_path.with_name("mail dns.yaml")

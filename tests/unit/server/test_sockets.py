@@ -102,7 +102,8 @@ def test_a_busy_port_is_one_line_and_leaves_nothing_bound(kind: int) -> None:
             bind_all([Endpoint("127.0.0.1", other), Endpoint("127.0.0.1", port)])
         assert str(refused.value) == (
             f"cannot listen on 127.0.0.1:{port}: the port is in use by another server; stop that"
-            " one, or choose another address or port in server.listen"
+            " one, or choose another address or port in server.listen (under systemd, follow"
+            " docs/install.md#listen-on-specific-addresses)"
         )
         rest = socket.SOCK_DGRAM if kind == socket.SOCK_STREAM else socket.SOCK_STREAM
         assert is_free(rest, port)
@@ -187,6 +188,7 @@ def test_when_no_port_is_free_it_says_so(monkeypatch: pytest.MonkeyPatch) -> Non
     ("code", "port", "words"),
     [
         (errno.EADDRINUSE, 53, "often systemd-resolved: set DNSStubListener=no"),
+        (errno.EADDRINUSE, 53, "next boot, so also run `systemctl edit rrdns.socket`"),
         (errno.EACCES, 53, "ports below 1024 need CAP_NET_BIND_SERVICE"),
         (errno.EPERM, 53, "choose another port"),
         (errno.EADDRNOTAVAIL, 53, "no interface of this machine has that address"),

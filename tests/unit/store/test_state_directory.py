@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from rrdns.model.settings import DEFAULT_STATE_DIRECTORY
-from rrdns.store.state_directory import held, open_directory
+from rrdns.store.state_directory import held, open_directory, unwritable_message
 
 
 def failing(monkeypatch: pytest.MonkeyPatch, number: int) -> None:
@@ -71,7 +71,7 @@ def test_a_missing_directory_is_reported_and_may_appear_later(
     assert open_directory(str(tmp_path / "file")) == tmp_path / "file"
     one, other = caplog.messages
     assert f"cannot write to server.state_directory {absent}: No such file" in one
-    assert one.endswith("or set it to null to save no state")
+    assert "or set it to null to save no state; " in one
     assert "Not a directory" in other
 
 
@@ -104,3 +104,18 @@ def test_a_file_that_cannot_be_removed_again_is_no_error(
 
     monkeypatch.setattr(Path, "unlink", unlink)
     assert open_directory(str(tmp_path)) == tmp_path
+
+
+@pytest.mark.parametrize(
+    ("directory", "number", "may_be_sandboxed"),
+    [
+        ("/srv/rrdns", errno.EROFS, True),
+        ("/srv/rrdns", errno.ENOENT, True),
+        ("/srv/rrdns", errno.ENOSPC, False),
+        (DEFAULT_STATE_DIRECTORY, errno.EROFS, False),
+    ],
+)
+def test_the_remedy_for_another_directory_covers_the_unit(directory, number, may_be_sandboxed):
+    message = unwritable_message(Path(directory), OSError(number, "no"))
+    for words in ("ReadWritePaths=", "lacks the DNSSEC keys", "prefer the default"):
+        assert (words in message) is may_be_sandboxed

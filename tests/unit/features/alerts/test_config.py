@@ -125,6 +125,7 @@ def test_apprise_file_without_apprise_is_a_warning(monkeypatch: pytest.MonkeyPat
     monkeypatch.setattr("rrdns.features.alerts.config.find_spec", lambda name: None)
     assert read("apprise_file: notify.urls")[1] == [
         "warning: Apprise is not installed: in the source directory, run `make install"
-        " EXTRAS=apprise`, or `pip install '.[apprise]'` in rrdns's virtual environment; then"
+        " EXTRAS=apprise`, or `pip install '.[apprise]'` in rrdns's virtual environment,"
+        " with umask 022; then"
         " restart rrdns"
     ]

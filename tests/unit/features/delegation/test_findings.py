@@ -86,7 +86,10 @@ def test_a_silent_server_may_be_this_machine_behind_nat(change, other, command):
     results = judge_zone(ZONE, ObservedZone(PARENT, (SILENT._replace(**change), other)))
     (remedy,) = (each.remedy for each in report_of(results).findings)
     assert ("NAT" in remedy) is (command is not None)
-    assert remedy.endswith(f"{command or 'correct the address'}.")
+    if command:
+        assert f"{command}. Put that address into the machine's network configuration" in remedy
+    else:
+        assert remedy.endswith("correct the address.")
 
 
 @pytest.mark.parametrize(

@@ -1,0 +1,38 @@
+"""The advice for the socket unit agrees with the manual, and appears only where it applies."""
+
+import re
+
+import pytest
+
+from rrdns.model.restart_advice import SOCKET_ADVICE, restart_caveats
+from tools.fences import ROOT, commands, fences, of
+
+
+def test_the_socket_advice_has_the_drop_in_of_the_manual():
+    (drop_in,) = of("ini", "rrdns.socket")
+    advice = SOCKET_ADVICE.replace("ADDRESS:PORT", "198.51.100.53:53")
+    ipv4_lines = [line for line in drop_in.text.split() if "::" not in line]
+    assert re.findall(r"\[Socket\]|\w+=[\w.:]*", advice) == ipv4_lines
+
+
+def test_the_socket_advice_has_the_commands_of_the_manual():
+    edit, *rebind = re.findall(r"`(.*?)`", SOCKET_ADVICE)
+    assert edit == "systemctl edit rrdns.socket"
+    assert rebind in map(commands, fences(ROOT / "docs/install.md"))
+
+
+def test_the_comment_of_the_socket_unit_covers_late_addresses():
+    assert re.search(r"(?m)^#.*FreeBind=yes", (ROOT / "systemd/rrdns.socket").read_text())
+
+
+@pytest.mark.parametrize(
+    ("keys", "topics"),
+    [
+        (["server.http"], []),
+        (["server.http", "server.listen"], ["FreeBind"]),
+        (["server.state_directory"], ["DNSSEC", "ReadWritePaths"]),
+        (["server.listen", "server.state_directory"], ["FreeBind", "DNSSEC", "ReadWritePaths"]),
+    ],
+)
+def test_each_key_gets_its_own_caveat(keys, topics):
+    assert re.findall("FreeBind|DNSSEC|ReadWritePaths", restart_caveats(keys)) == topics
