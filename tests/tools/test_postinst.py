@@ -90,5 +90,6 @@ def test_an_upgrade_restarts_a_server_with_a_masked_socket(root):
 
 def test_an_upgrade_reports_that_it_cannot_restart_a_masked_service(root):
     (root / SERVICE).symlink_to("/dev/null")
-    warning = "rrdns: rrdns.service is masked, so the old version is still running.\n"
-    assert postinst(root) == ("", warning)
+    output, warning = postinst(root)
+    assert output == ""
+    assert warning.startswith("rrdns: rrdns.service is masked, so the old version is still running")

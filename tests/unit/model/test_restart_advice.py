@@ -16,8 +16,9 @@ def test_the_socket_advice_has_the_drop_in_of_the_manual():
 
 
 def test_the_socket_advice_has_the_commands_of_the_manual():
-    edit, *rebind = re.findall(r"`(.*?)`", SOCKET_ADVICE)
+    edit, *rebind = re.findall(r"`(systemctl .*?)`", SOCKET_ADVICE)
     assert edit == "systemctl edit rrdns.socket"
+    assert [command.split()[1] for command in rebind] == ["enable", "stop", "start"]
     assert rebind in map(commands, fences(ROOT / "docs/install.md"))
 
 

@@ -31,7 +31,7 @@ def test_the_first_socket_unit_counts_unless_it_is_masked(tmp_path: Path) -> Non
     ],
 )
 def test_a_mismatch_advises_a_drop_in(family, listen, cause):
-    advice = f"{cause}.*`systemctl edit rrdns.socket`.*FreeBind=yes"
+    advice = f"{cause}.*`rrdns check-config`.*`systemctl edit rrdns.socket`.*FreeBind=yes"
     with socket.socket(family) as passed, pytest.raises(StartError, match=advice):
         match_sockets(listen, [passed])
 

@@ -117,5 +117,5 @@ def test_a_file_that_cannot_be_removed_again_is_no_error(
 )
 def test_the_remedy_for_another_directory_covers_the_unit(directory, number, may_be_sandboxed):
     message = unwritable_message(Path(directory), OSError(number, "no"))
-    for words in ("ReadWritePaths=", "lacks the DNSSEC keys", "prefer the default"):
+    for words in ("must exist", "ReadWritePaths=", "lacks the DNSSEC keys", "prefer the default"):
         assert (words in message) is may_be_sandboxed
