@@ -4,6 +4,7 @@ import re
 
 import pytest
 
+from rrdns.config.schema import DEFAULT_LISTEN
 from rrdns.model.restart_advice import SOCKET_ADVICE, restart_caveats
 from tools.fences import ROOT, commands, fences, of
 
@@ -20,6 +21,10 @@ def test_the_socket_advice_has_the_commands_of_the_manual():
     assert edit == "systemctl edit rrdns.socket"
     assert [command.split()[1] for command in rebind] == ["enable", "stop", "start"]
     assert rebind in map(commands, fences(ROOT / "docs/install.md"))
+
+
+def test_the_socket_advice_names_the_default_addresses():
+    assert " and ".join(map(str, DEFAULT_LISTEN)) in SOCKET_ADVICE
 
 
 def test_the_comment_of_the_socket_unit_covers_late_addresses():
