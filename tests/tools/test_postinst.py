@@ -52,6 +52,7 @@ def write_units(root, command):
 @pytest.mark.parametrize("earlier", [True, False])
 def test_a_first_installation_without_systemd_warns_of_an_earlier_one(root, earlier):
     (root / "run/systemd/system").rmdir()
+    (root / "stubs/systemctl").write_text("#!/bin/sh\nexit 1\n")
     if earlier:
         # The symlink left by `make install` must be detected even if it is dangling.
         (root / "usr/local/bin/rrdns").symlink_to("/opt/rrdns/.venv/bin/rrdns")
