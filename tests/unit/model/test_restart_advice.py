@@ -5,8 +5,10 @@ import re
 import pytest
 
 from rrdns.config.schema import DEFAULT_LISTEN
-from rrdns.model.restart_advice import SOCKET_ADVICE, restart_caveats
+from rrdns.model.restart_advice import SOCKET_ADVICE, SOCKET_MANUAL, restart_caveats
 from tools.fences import ROOT, commands, fences, of
+
+STATE_TOPICS = ["DNSSEC keys", "API's domains", "drains", "ReadWritePaths"]
 
 
 def test_the_socket_advice_has_the_drop_in_of_the_manual():
@@ -35,10 +37,17 @@ def test_the_comment_of_the_socket_unit_covers_late_addresses():
     ("keys", "topics"),
     [
         (["server.http"], []),
-        (["server.http", "server.listen"], ["FreeBind"]),
-        (["server.state_directory"], ["DNSSEC", "ReadWritePaths"]),
-        (["server.listen", "server.state_directory"], ["FreeBind", "DNSSEC", "ReadWritePaths"]),
+        (["server.http", "server.listen"], [SOCKET_MANUAL]),
+        (["server.state_directory"], STATE_TOPICS),
+        (["server.listen", "server.state_directory"], [SOCKET_MANUAL, *STATE_TOPICS]),
     ],
 )
 def test_each_key_gets_its_own_caveat(keys, topics):
-    assert re.findall("FreeBind|DNSSEC|ReadWritePaths", restart_caveats(keys)) == topics
+    caveats = restart_caveats(keys)
+    assert [topic for topic in (SOCKET_MANUAL, *STATE_TOPICS) if topic in caveats] == topics
+
+
+def test_the_socket_caveat_is_short_and_has_no_commands_that_could_be_cut():
+    caveat = restart_caveats(["server.listen"])
+    assert "systemctl" not in caveat
+    assert len(caveat) < 150
