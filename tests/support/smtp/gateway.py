@@ -34,6 +34,13 @@ TAGGED_PHRASE = "special offer"
 REJECTED_PHRASE = "unclaimed lottery winnings"
 DEADLINE_SECONDS = 120
 _CUSTOMER_SERVER = "203.0.113.80"
+REFUSING_SERVER = "203.0.113.81"
+# The nodes have no list of these customers' recipients, so only a callout can refuse one.
+_CALLOUT_ROUTES = {
+    "accepts.test": _CUSTOMER_SERVER,
+    "refuses.test": REFUSING_SERVER,
+    "unreachable.test": "203.0.113.82",
+}
 _EXIM = Path("/opt/exim")
 _CLAMD = "/run/clamav/clamd.ctl"
 
@@ -185,12 +192,13 @@ install -d -m 777 /srv/bayes /srv/inbox /run/clamav
 rm -f /var/lib/clamav/*.c[lv]d
 systemd-run --unit=clamd clamd --foreground
 systemd-run --unit=customer smtp-sink -u nobody -d /srv/inbox/ {_CUSTOMER_SERVER}:25 10
+systemd-run --unit=refusing smtp-sink -u nobody -f RCPT {REFUSING_SERVER}:25 10
 systemd-run --unit=partner smtp-sink -u nobody {PARTNER}:25 10
 systemctl start redis-server
 systemctl start postfix@- rspamd amavis spamd exim4
 """
 _LISTENERS = (
-    *(f"{address}:25" for address in (*NODES.values(), PARTNER, _CUSTOMER_SERVER)),
+    *(f"{address}:25" for address in (*NODES.values(), PARTNER, _CUSTOMER_SERVER, REFUSING_SERVER)),
     *(f"127.0.0.1:{port}" for port in (783, 10024, 11332)),
     _CLAMD,
 )
@@ -211,19 +219,47 @@ class Gateway:
         with self.machine.path(path).open("a") as file:
             file.write(text)
 
+    def replace(self, path: str, old: str, new: str) -> None:
+        file = self.machine.path(path)
+        text = file.read_text()
+        assert old in text, f"{path} lacks {old}"
+        file.write_text(text.replace(old, new))
+
     def wait_until_listening(self) -> None:
         def is_listening() -> bool:
             return set(_LISTENERS) <= set(self.inside.run("ss", "--listening", "--numeric").split())
 
         wait_until(is_listening, DEADLINE_SECONDS, "all programs listen", pause_seconds=0.2)
 
-    def send(self, client_address: str, server: tuple[str, int], message: EmailMessage) -> int:
-        """Send a message, and return the first reply code that is not a success, or 250."""
+    def restart(self, units: str) -> None:
+        # reset-failed also clears systemd's limit of five starts in ten seconds.
+        self.shell(f"systemctl reset-failed; systemctl restart {units}")
+        self.wait_until_listening()
+
+    @contextmanager
+    def _connect(self, client_address: str, server: tuple[str, int]) -> Iterator[smtplib.SMTP]:
         with closing(smtplib.SMTP(local_hostname="mail.example.net")) as client:
             client.sock = self.inside.open_socket(kind=socket.SOCK_STREAM)
             client.sock.settimeout(DEADLINE_SECONDS)
             client.sock.bind((client_address, 0))
             client.sock.connect(server)
+            yield client
+
+    def recipient_code(self, node: str, recipient: str) -> int:
+        """Return a node's reply code to RCPT TO, without sending a message."""
+        with self._connect(PARTNER, (NODES[node], 25)) as client:
+            replies = client.getreply(), client.ehlo(), client.mail("ann@example.net")
+            assert [code for code, _ in replies] == [220, 250, 250], replies
+            return client.rcpt(recipient)[0]
+
+    def callouts(self, node: str) -> list[int]:
+        """Return the codes for uncached recipients whose server accepts, refuses or is down."""
+        user = uuid.uuid4().hex
+        return [self.recipient_code(node, f"{user}@{domain}") for domain in _CALLOUT_ROUTES]
+
+    def send(self, client_address: str, server: tuple[str, int], message: EmailMessage) -> int:
+        """Send a message, and return the first reply code that is not a success, or 250."""
+        with self._connect(client_address, server) as client:
             if (greeting := client.getreply()[0]) != 220:
                 return greeting
             try:
@@ -281,13 +317,21 @@ def gateway(directory: Path, *clients: str) -> Iterator[Gateway]:
     if not _EXIM.exists():
         missing("Exim is not unpacked here: tools/unpack_exim")
     with systemd_machine(directory) as machine, namespace_of(machine.init) as inside:
-        inside.add_addresses([*NODES.values(), PARTNER, BLOCKED, _CUSTOMER_SERVER, *clients])
+        inside.add_addresses(
+            [*NODES.values(), PARTNER, BLOCKED, *_CALLOUT_ROUTES.values(), *clients]
+        )
         running = Gateway(machine, inside)
         running.shell(_INSTALL_EXIM)
         for name, text in _FILES.items():
             # A symbolic link would lead out of the container.
             machine.path(name).unlink(missing_ok=True)
             machine.path(name).write_text(text)
+        for domain, server in _CALLOUT_ROUTES.items():
+            running.append("/etc/postfix/domains", f"{domain} OK\n")
+            running.append("/etc/postfix/recipients", f"@{domain} OK\n")
+            running.append("/etc/postfix/transport", f"{domain} relay:[{server}]\n")
+            running.append("/etc/exim4/domains", f"{domain}\n")
+            running.append("/etc/exim4/hubbed_hosts", f"{domain}: {server}\n")
         try:
             running.shell(_START)
             running.wait_until_listening()
