@@ -43,8 +43,8 @@ def test_the_comment_of_the_socket_unit_covers_late_addresses():
     ],
 )
 def test_each_key_gets_its_own_caveat(keys, topics):
-    caveats = restart_caveats(keys)
-    assert [topic for topic in (SOCKET_MANUAL, *STATE_TOPICS) if topic in caveats] == topics
+    pattern = "|".join(map(re.escape, ("FreeBind", SOCKET_MANUAL, *STATE_TOPICS)))
+    assert re.findall(pattern, restart_caveats(keys)) == topics
 
 
 def test_the_socket_caveat_is_short_and_has_no_commands_that_could_be_cut():
