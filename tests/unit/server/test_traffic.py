@@ -49,6 +49,7 @@ def test_adds_up_hits_and_misses_of_all_parts() -> None:
         ("udp", "NXDOMAIN"): 0, ("tcp", "NXDOMAIN"): 0,
         ("udp", "REFUSED"): 0, ("tcp", "REFUSED"): 0,
     }  # fmt: skip
+    assert dict(counts.rate_limited) == {"dropped": 0, "slipped": 0}
     assert counts.dropped == {"odd": 3, "short": 3}
     # Each server loop started its rotation at a different address.
     assert {key: count for key, count in counts.leads.items() if count} == {
