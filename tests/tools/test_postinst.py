@@ -94,3 +94,22 @@ def test_an_upgrade_reports_that_it_cannot_restart_a_masked_service(root):
     output, warning = postinst(root)
     assert output == ""
     assert warning.startswith("rrdns: rrdns.service is masked, so the old version is still running")
+
+
+@pytest.mark.parametrize(
+    ("state", "has_unit_run", "is_told"),
+    [("disabled", True, True), ("disabled", False, False), ("enabled", True, False)],
+)
+def test_a_new_installation_says_how_to_start_a_disabled_unit(root, state, has_unit_run, is_told):
+    stopped = f'case "$1" in is-active) exit 3 ;; is-enabled) echo {state} ;; esac'
+    (root / "stubs/systemctl").write_text(f"#!/bin/sh\n{stopped}\n")
+    (root / "var/lib/private/rrdns").mkdir(parents=True)
+    if has_unit_run:
+        (root / "var/lib/rrdns").symlink_to("private/rrdns")
+    else:
+        # The unit would take this directory from a server that runs outside systemd.
+        (root / "var/lib/rrdns").mkdir()
+    output, warning = postinst(root)
+    assert ("systemctl enable --now rrdns.socket rrdns\n" in output) is is_told
+    assert (SOCKET_MANUAL in output) is is_told
+    assert warning == ""
