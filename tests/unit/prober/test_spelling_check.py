@@ -25,6 +25,7 @@ PAIR = SENDER, RECIPIENT = (
 OK = "250 2.1.5 Ok"
 DEAD, LOST = "451 4.3.0 <{}>: Temporary lookup failure", "554 5.7.1 <{}>: Relay access denied"
 DENIED = "554 5.7.1 <{}>: Recipient address rejected: Access denied"
+NO_ROUTE = "550 5.1.1 <{}>: Recipient address rejected: Address is undeliverable"
 PLAIN = TransactionSettings(sender=SENDER, recipient=RECIPIENT)
 CHECKS = {
     "samples": replace(PATIENT, transaction=replace(PLAIN, samples=(Sample.GTUBE,))),
@@ -129,7 +130,7 @@ async def checked(node, name):
 
 
 @each_check
-@pytest.mark.parametrize("fault", [DEAD, LOST, DENIED])
+@pytest.mark.parametrize("fault", [DEAD, LOST, DENIED, NO_ROUTE])
 async def test_a_cached_success_hides_no_fault(name, fault):
     node = Node()
     async with checked(node, name) as checker:
@@ -185,6 +186,35 @@ async def test_a_fault_from_before_the_first_check_is_found(name, fault):
     node = Node(fault, cache={PAIR: OK, ("", RECIPIENT): OK})
     async with checked(node, name) as checker:
         assert await checker.run(2) is Verdict.DOWN
+
+
+@each_check_that_varies_the_sender
+@pytest.mark.parametrize("event", ["start", "undrain", "reset"])
+async def test_an_emptied_transport_table_is_found_by_the_trial(name, event):
+    node = Node(cache={PAIR: OK})
+    async with checked(node, name) as checker:
+        if event != "start":
+            await checker.run(2)
+        node.table = NO_ROUTE
+        if event == "undrain":
+            checker.drain_and_undrain()
+        elif event == "reset":
+            checker.state = reset(checker.state, 0.0, checker.target.settings)
+        await checker.run()
+        assert not checker.result.ok
+        assert await checker.run(2) is Verdict.DOWN
+        node.table = OK
+        assert await checker.run(2) is Verdict.UP
+
+
+@pytest.mark.parametrize("name", ["null sender", "rcpt"])
+async def test_a_node_with_a_case_sensitive_table_of_routes_passes(name):
+    node = Node(strict=NO_ROUTE)
+    async with checked(node, name) as checker:
+        for _ in range(3):
+            await checker.run()
+            assert checker.result.ok
+    assert node.refusals == 1
 
 
 @each_check
