@@ -245,10 +245,10 @@ class Gateway:
             client.sock.connect(server)
             yield client
 
-    def recipient_code(self, node: str, recipient: str) -> int:
+    def recipient_code(self, node: str, recipient: str, sender: str = "ann@example.net") -> int:
         """Return a node's reply code to RCPT TO, without sending a message."""
         with self._connect(PARTNER, (NODES[node], 25)) as client:
-            replies = client.getreply(), client.ehlo(), client.mail("ann@example.net")
+            replies = client.getreply(), client.ehlo(), client.mail(sender)
             assert [code for code, _ in replies] == [220, 250, 250], replies
             return client.rcpt(recipient)[0]
 
