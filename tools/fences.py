@@ -40,6 +40,12 @@ def fences(page: Path) -> Iterator[Fence]:
         yield Fence(page, line, language, word or "", dedent(body))
 
 
+def manual(page: str, start: str) -> str:
+    """Return the one block on a page of docs/ that begins with `start`."""
+    (text,) = (each.text for each in fences(ROOT / "docs" / page) if each.text.startswith(start))
+    return text
+
+
 def console(text: str) -> Iterator[tuple[str, list[str]]]:
     """Yield the commands of a console block, each with the lines that it prints."""
     for part in re.split(r"^\$ ", text, flags=re.MULTILINE)[1:]:

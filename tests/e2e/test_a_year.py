@@ -18,7 +18,7 @@ from support.servers.name_servers import (
     name_servers,
 )
 
-from tools.fences import ROOT, fences
+from tools.fences import manual
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(900)]
 
@@ -162,12 +162,6 @@ def restore(lab: NameServers, lost: Host, backup: bytes, source: Host) -> None:
     assert list(lost.path("/var/lib/private/rrdns/keys").glob("*.private"))
     bring_up_to_date(source, lost)
     lab.check()
-
-
-def manual(page: str, start: str) -> str:
-    """Return the one block of commands on a page of the manual that begins with `start`."""
-    (text,) = (each.text for each in fences(ROOT / "docs" / page) if each.text.startswith(start))
-    return text
 
 
 def bring_up_to_date(source: Host, target: Host) -> None:

@@ -48,10 +48,10 @@ def newer(package: Path, directory: Path) -> Path:
     return target
 
 
-def put(machine: Machine, package: Path) -> None:
-    """Install a package in a machine."""
+def put(machine: Machine, package: Path) -> str:
+    """Install a package in a machine, and return what the installation printed."""
     machine.path("/root/rrdns.deb").write_bytes(package.read_bytes())
-    machine.run("dpkg", "--install", "/root/rrdns.deb")
+    return machine.run("dpkg", "--install", "/root/rrdns.deb")
 
 
 def audit_at_start(machine: Machine) -> None:

@@ -25,6 +25,9 @@ mount -t proc proc proc
 mount -t sysfs -o ro sysfs sys
 mount -t cgroup2 cgroup2 sys/fs/cgroup
 mount -t tmpfs -o mode=755 tmpfs run
+# On a file system without ID-mapped mounts, systemd 257 would treat state directories as 252 does.
+mkdir -p var/lib/private
+mount -t tmpfs -o mode=700 tmpfs var/lib/private
 mount -t tmpfs -o mode=755 tmpfs dev
 mkdir dev/pts dev/shm
 mount -t devpts -o newinstance,ptmxmode=0666 devpts dev/pts
