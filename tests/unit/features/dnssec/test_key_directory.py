@@ -189,6 +189,7 @@ def test_a_directory_that_root_copied_needs_its_owner_for_all_of_it(
     def refuse(path: Path) -> None:
         raise PermissionError(13, "Permission denied", str(path))
 
+    directory.path.mkdir()
     monkeypatch.setattr(Path, "iterdir", refuse)
     with pytest.raises(KeyFileError, match=rf"denied: run chown -R \S+ {directory.path}$"):
         directory.read([ZONE])

@@ -58,6 +58,13 @@ def test_the_server_names_its_user_for_keys_elsewhere(tmp_path, monkeypatch, uid
     assert advice_in_server(tmp_path) == f"run chown -R {owner} {tmp_path}"
 
 
+def test_the_server_advises_no_chown_for_keys_that_it_cannot_reach(tmp_path, monkeypatch):
+    with monkeypatch.context() as patch:
+        patch.setattr(os, "stat", deny)
+        text = advice_in_server(tmp_path)
+    assert text.startswith("the server's user cannot enter a directory above it")
+
+
 @pytest.mark.parametrize("denied", ["directory", "file"])
 @pytest.mark.parametrize(
     ("command", "status"),
