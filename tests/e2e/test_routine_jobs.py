@@ -172,7 +172,8 @@ async def back_up_and_restore(site: Installation, text: str) -> None:
     server = site.servers[0]
 
     def relocated(script: str) -> str:
-        script = script.replace("/root/", f"{server.root}/")
+        script = re.sub(r"(?<=[ =])/var/", f"{server.root}/var/", script)
+        script = script.replace(" /root/", f" {server.root}/")
         return re.sub(r"(cd|-C) /$", rf"\1 {server.root}", script, flags=re.MULTILINE)
 
     back_up, restore, start = map(relocated, _scripts(text))
