@@ -13,7 +13,7 @@ from support.machines.segment import segment
 from support.servers.forking import RRDNS
 from support.waiting import wait_until
 
-from tools.fences import ROOT, fences
+from tools.fences import manual
 
 STOP = "systemctl stop rrdns.socket rrdns.service"
 BACKUP = "/root/rrdns-backup.tar.gz"
@@ -43,12 +43,6 @@ def hosts(tmp_path: Path) -> Iterator[list[Host]]:
         yield made
 
 
-def manual(start: str) -> str:
-    blocks = fences(ROOT / "docs/operations.md")
-    (text,) = (each.text for each in blocks if each.text.startswith(start))
-    return text
-
-
 def configure(host: Host, node: str, *domains: str) -> None:
     names = ["ns1.example.com", "ns3.example.com"]
     config = {
@@ -64,7 +58,7 @@ def configure(host: Host, node: str, *domains: str) -> None:
 def start_with_old_data(host: Host) -> None:
     configure(host, "192.0.2.11", *FORMER)
     (host.etc / "shop.test.zone").write_text(ZONE)
-    host.run(manual("systemctl enable"))
+    host.run(manual("operations.md", "systemctl enable"))
     wait_until(host.path("/var/lib/rrdns/accepted.json").exists, 60, "the accepted configuration")
 
 
@@ -84,11 +78,11 @@ def test_an_updated_server_starts_with_the_copied_configuration(
         target.run(STOP)
     elif past == "was restored":
         start_with_old_data(target)
-        target.run(manual("cd /\ntar -c"))
+        target.run(manual("operations.md", "cd /\ntar -c"))
         backup = target.path(BACKUP).read_bytes()
         target.reinstall()
         target.path(BACKUP).write_bytes(backup)
-        target.run(manual("tar -x"))
+        target.run(manual("operations.md", "tar -x"))
 
     configure(source, "192.0.2.12", "new.test")
     # A new server can get the last good version of this zone only with the accepted configuration.
@@ -97,5 +91,8 @@ def test_an_updated_server_starts_with_the_copied_configuration(
     current = ["192.0.2.12", "10 mx1.example.com.", "203.0.113.80"]
     assert answers(source) == current
 
-    source.run(manual("server=") + manual('ssh "$server" systemctl enable'))
+    source.run(
+        manual("operations.md", "server=")
+        + manual("operations.md", 'ssh "$server" systemctl enable')
+    )
     assert answers(target) == current
