@@ -116,7 +116,7 @@ def test_sigterm_answers_pending_queries_and_exits_0(path: Path, port: int) -> N
         background([*RRDNS, "-c", str(path), "serve"], path.with_suffix(".log")) as server,
         socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as asker,
     ):
-        server.wait_for_output("ready")
+        server.wait_for_output("ready listen=")
         asker.settimeout(60)
         asker.connect(("127.0.0.1", port))
         # While the server is stopped with SIGSTOP, both the queries and the SIGTERM stay pending.
