@@ -2,12 +2,17 @@
 
 import errno
 import json
+import sys
+from contextlib import contextmanager, suppress
+from functools import partial
+from itertools import count
 from pathlib import Path
 
 import pytest
 
 from rrdns.store.guard import UnreadableFileError, guard, problems_in
 from rrdns.store.json_files import restored, write_json
+from rrdns.store.lists import API, ListFiles
 from rrdns.store.serials import SerialFile, Serials
 from rrdns.store.state_directory import is_unprepared_default, write_error
 
@@ -121,3 +126,61 @@ async def test_a_file_that_appears_late_is_not_written_until_its_owner_has_read_
         write_json(path, {"new": 2})
     await guard(path).follow_up()
     assert restored(path, dict) == {"old": 1, "new": 2}
+
+
+@contextmanager
+def before_system_call(number, action):
+    """Run `action` before a system call of the block; the first one has the number 0."""
+    calls = count()
+
+    def on_call(_frame, event, function):
+        is_system_call = event == "c_call" and function.__module__ in ("posix", "io", "_io")
+        if is_system_call and next(calls) == number:
+            action()
+
+    sys.setprofile(on_call)
+    try:
+        yield
+    finally:
+        sys.setprofile(None)
+
+
+def mount(late, state):
+    state.unlink(missing_ok=True)
+    late.rename(state)
+
+
+def json_writer(state):
+    restored(state / "a.json", dict)
+    return lambda text: write_json(state / "a.json", {"a": text})
+
+
+def list_writer(state):
+    def write(text):
+        if not files.append(API, line := f"{text}\n".encode()):
+            files.replace(API, [line])
+
+    files = ListFiles(state)
+    files.read(API)
+    files.guard(API).reread = object()
+    return write
+
+
+@pytest.mark.parametrize("writer", [json_writer, list_writer])
+@pytest.mark.parametrize("obstruct", [Path.touch, lambda _: None], ids=["file", "missing"])
+def test_a_directory_that_appears_during_a_write_loses_nothing(tmp_path, obstruct, writer):
+    for number in count():
+        state, late = tmp_path / f"state{number}", tmp_path / f"late{number}"
+        late.mkdir()
+        writer(late)("saved")
+        obstruct(state)
+        write = writer(state)
+        with before_system_call(number, partial(mount, late, state)), suppress(OSError):
+            write("first")
+        if late.exists():
+            break
+        with suppress(UnreadableFileError):
+            write("second")
+        contents = [path.read_text() for path in state.rglob("*") if path.is_file()]
+        assert any("saved" in each for each in contents), number
+    assert number > 0
