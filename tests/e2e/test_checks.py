@@ -17,11 +17,12 @@ from support.smtp.zoo import BYE, HELLO, MX
 from support.waiting import wait_until
 
 # Maps each node to its SMTP handler, its health settings, and the expected result, phase, code and
-# text. Nothing listens for the node `gone`.
+# text. Nothing listens for the node `gone`. The interval limits the time for a node's other host
+# names, so the two nodes that get a connection for each name have a long one.
 NODES: dict[str, tuple[Any, str, tuple[str, str | None, int | None, str | None]]] = {
     "good": (script(*GOOD), "check: ehlo", ("ok", None, 250, "mx hello")),
-    "secure": (secured(lambda: context(issued("*.example.com"))), "check: starttls, verify: true",
-               ("ok", None, 250, "inside")),
+    "secure": (secured(lambda: context(issued("*.example.com"))),
+               "check: starttls, verify: true, interval: 10s", ("ok", None, 250, "inside")),
     "takes": (script(HELLO, MX, MX, b"251 ok\r\n", MX, BYE), "check: rcpt",
               ("ok", None, 251, "ok")),
     "greets": (script(HELLO, BYE), "check: banner", ("ok", None, 220, "mx")),
@@ -33,7 +34,7 @@ NODES: dict[str, tuple[Any, str, tuple[str, str | None, int | None, str | None]]
                 ("rejected", "rcpt", 550, "who")),
     "ssh": (script(b"SSH-2.0-x\r\n"), "", ("protocol", "banner", None, "SSH-2.0-x")),
     "plain": (script(*GOOD), "check: starttls", ("tls", "starttls", 250, "mx hello")),
-    "new": (secured(), "check: starttls, dane: require",
+    "new": (secured(), "check: starttls, dane: require, interval: 10s",
                 ("tls", "tls", None,
                  "the certificate matches no TLSA record of a-new.example.com")),
 }  # fmt: skip

@@ -102,6 +102,8 @@ def test_its_configuration_is_sound_its_commands_work_and_nothing_of_it_stays(
 ) -> None:
     done = rrdns("check-config", "--strict", "-c", demo.configuration)
     assert (done.returncode, done.stderr) == (0, "")
+    # On a busy machine, the server is ready before its first health checks have finished.
+    demo.wait_until_down()
     assert set(demo.states().values()) == {"up"}
     _run_printed(demo, "server2", "stop")
     demo.wait_until_down("127.0.1.2", "127.0.2.2")

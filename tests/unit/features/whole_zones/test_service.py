@@ -43,10 +43,10 @@ def zones(stage: Stage) -> Path:
     return directory
 
 
-def _write(path: Path, text: str) -> None:
-    """Write a file and backdate it by ten seconds, so that it is old enough to be cached."""
+def _write(path: Path, text: str, *, age_seconds: int = 10) -> None:
+    """Write a file and backdate it; by default, it is old enough to be cached."""
     path.write_text(text)
-    then = path.stat().st_mtime_ns - 10**10
+    then = path.stat().st_mtime_ns - age_seconds * 10**9
     os.utime(path, ns=(then, then))
 
 
@@ -105,7 +105,8 @@ async def test_a_reload_caches_the_files_that_it_read(
         _write(zones / "plain.test.zone", f"{ZONE}@ 60 NS other.panel.test.\n")
         (zones / "shop.test.zone").unlink()
         # This file is too new to cache: a further change could leave its timestamp the same.
-        (zones / "new.test.zone").write_text(ZONE)
+        # It is postdated, so that it stays too new during a slow reload.
+        _write(zones / "new.test.zone", ZONE, age_seconds=-600)
         read.clear()
         assert not (await service.reload()).errors
         assert sorted(read) == ["new", "plain"]
