@@ -36,7 +36,7 @@ NODES: dict[str, tuple[Any, str, tuple[str, str | None, int | None, str | None]]
     "plain": (script(*GOOD), "check: starttls", ("tls", "starttls", 250, "mx hello")),
     "new": (secured(), "check: starttls, dane: require, interval: 10s",
                 ("tls", "tls", None,
-                 "the certificate matches no TLSA record of a-new.example.com")),
+                 "the certificate matches no TLSA record of b-new.example.com")),
 }  # fmt: skip
 
 
@@ -51,10 +51,9 @@ def written(path: Path, port: int, http: int, ports: Mapping[str, int]) -> None:
         f" health: {{{', '.join(filter(None, (f'port: {ports[name]}', settings)))}}}}}\n"
         for name, (_, settings, _) in NODES.items()
     )
-    # The TLSA record is on the first name: on a busy machine, a check may not reach the second.
     hosts = "".join(
         f"      {mx}-{name}: {{role: primary, pool: {name}}}\n" for mx in "ab" for name in NODES
-    ).replace("a-new: {", f'a-new: {{tlsa: ["3 1 1 {"ab" * 32}"], ')
+    ).replace("b-new: {", f'b-new: {{tlsa: ["3 1 1 {"ab" * 32}"], ')
     path.write_text(f"""\
 server:
   listen: ["127.0.0.1:{port}"]
@@ -136,7 +135,7 @@ def test_reasons(tmp_path: Path) -> None:
     assert float(expiry[1]) == SOON.timestamp()
     assert 'names="*.example.com",node="secure"' in page
     assert re.search(
-        r'^rrdns_tlsa_state\{.*host="a-new.*state="mismatch"\} 1\.0$', page, re.MULTILINE
+        r'^rrdns_tlsa_state\{.*host="b-new.*state="mismatch"\} 1\.0$', page, re.MULTILINE
     )
     # A node that several hosts share still gets one health check at a time, at the normal interval.
     # A silent peer cannot tell: on a busy machine, it accepts connections that have already ended.
