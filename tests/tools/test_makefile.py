@@ -167,6 +167,15 @@ case $2 in
   pip) mkdir -p "${0%/bin/python}/lib/package$$" ;;
 esac
 """
+# Like the install of the Rust coreutils, this creates parent directories under the umask.
+INSTALL_WRAPPER = """\
+#!/bin/sh -e
+case $1 in
+  -d | -D) for word; do case $word in /*) mkdir -p "${word%/*}" ;; esac; done ;;
+esac
+PATH=${PATH#*:}
+exec install "$@"
+"""
 
 
 @pytest.mark.parametrize("prefix_exists", [False, True])
@@ -174,8 +183,9 @@ def test_install_creates_readable_files_under_a_strict_umask(
     require_program, tmp_path, prefix_exists
 ):
     python, stage = tmp_path / "python", tmp_path / "stage"
-    python.write_text(PYTHON_STUB)
-    python.chmod(0o755)
+    for script, text in ((python, PYTHON_STUB), (tmp_path / "install", INSTALL_WRAPPER)):
+        script.write_text(text)
+        script.chmod(0o755)
     if prefix_exists:
         (stage / "dns").mkdir(0o700, parents=True)
         (stage / "dns/secret").touch(0o600)
@@ -184,7 +194,7 @@ def test_install_creates_readable_files_under_a_strict_umask(
     subprocess.run(
         [require_program("make"), "install", *variables],
         cwd=ROOT,
-        env={"PATH": os.environ["PATH"]},
+        env={"PATH": f"{tmp_path}:{os.environ['PATH']}"},
         umask=0o027,
         timeout=60,
         check=True,
