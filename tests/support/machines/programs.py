@@ -1,6 +1,7 @@
 """Checks for programs and privileges that a test needs; without them it skips, or fails in CI."""
 
 import os
+import resource
 import shutil
 import subprocess
 import sysconfig
@@ -165,6 +166,12 @@ def require_namespaces() -> None:
     require_program("ip")
     if not _can_make_namespaces():
         missing("network namespaces need root (CAP_NET_ADMIN and CAP_SYS_ADMIN)")
+
+
+def require_prlimit() -> None:
+    """Skip the test (fail it under CI) if Python cannot set the limits of another process."""
+    if not hasattr(resource, "prlimit"):
+        missing("this build of Python lacks resource.prlimit")
 
 
 def missing(reason: str) -> NoReturn:

@@ -121,7 +121,10 @@ def test_the_page_is_valid_where_proc_is_restricted(hidden, monkeypatch) -> None
         assert sample.value == pytest.approx(start_time, abs=1)
 
 
-def test_the_start_time_is_that_of_the_library() -> None:
+@pytest.mark.parametrize("lacks_constant", [False, True])
+def test_the_start_time_is_that_of_the_library(lacks_constant, monkeypatch) -> None:
+    if lacks_constant:
+        monkeypatch.delattr("time.CLOCK_BOOTTIME", raising=False)
     metrics = {metric.name: metric for metric in ProcessCollector(registry=None).collect()}
     [expected] = metrics["process_start_time_seconds"].samples
     start_time = samples(cluster(), "process_start_time_seconds")[""]
