@@ -26,6 +26,11 @@ def advice_in_server(keys: Path) -> str:
             "the server's user cannot enter a directory above it; if that is /var/lib/private,"
             " start rrdns with systemctl"
         )
+    with suppress(OSError):
+        # A rollover also rewrites the .key file, so repair the whole directory. But a directory of
+        # another user may hold BIND's keys, and `chown -R` would miss the target of a link.
+        if keys.is_file() and not keys.is_symlink() and keys.parent.stat().st_uid == os.geteuid():
+            return advice(keys.parent.resolve(), keys.parent)
     for parent in Path(os.path.realpath(keys)).parents:
         with suppress(OSError):
             if parent.stat().st_uid == os.geteuid():

@@ -9,7 +9,7 @@ import pytest
 from support.worlds.signing import USED
 
 from rrdns.features.dnssec import cli_key_check, key_directory
-from rrdns.features.dnssec.key_directory import KeyDirectory
+from rrdns.features.dnssec.key_directory import KeyDirectory, UnreadableKeyError
 from rrdns.features.dnssec.key_owner import advice_in_server
 from rrdns.model.names import from_text
 
@@ -56,6 +56,34 @@ def test_the_server_names_its_user_for_keys_elsewhere(tmp_path, monkeypatch, uid
     pretend_owners(monkeypatch, {})
     monkeypatch.setattr(os, "geteuid", lambda: uid)
     assert advice_in_server(tmp_path) == f"run chown -R {owner} {tmp_path}"
+
+
+@pytest.mark.parametrize(
+    ("directory_owner", "is_linked", "arguments"),
+    [
+        # Below /var/lib/private, no directory above the keys need have the right owner.
+        ("rrdns", False, "--reference={keys} {keys}"),
+        ("dns", False, "rrdns {file}"),
+        ("rrdns", True, "rrdns {file}"),
+    ],
+    ids=["own-directory", "directory-of-bind", "linked-file"],
+)
+def test_the_chown_for_one_file_covers_only_the_servers_own_directory(
+    tmp_path, monkeypatch, directory_owner, is_linked, arguments
+):
+    keys = tmp_path / "keys"
+    file = keys / f"{KeyDirectory(keys).generate(ZONE, 13, USED).file_stem}.private"
+    if is_linked:
+        link, file = file, file.rename(tmp_path / "secret")
+        link.symlink_to(file)
+    (tmp_path / "link").symlink_to(keys)
+    pretend_owners(monkeypatch, {keys: directory_owner, file: "root"})
+    monkeypatch.setattr(os, "geteuid", lambda: USERS["rrdns"])
+    monkeypatch.setattr(pwd, "getpwuid", lambda _: SimpleNamespace(pw_name="rrdns"))
+    monkeypatch.setattr(key_directory, "start_of", deny)
+    with pytest.raises(UnreadableKeyError) as raised:
+        KeyDirectory(tmp_path / "link").read([ZONE])
+    assert str(raised.value).endswith(f"run chown -R {arguments.format(keys=keys, file=file)}")
 
 
 def test_the_server_advises_no_chown_for_keys_that_it_cannot_reach(tmp_path, monkeypatch):
