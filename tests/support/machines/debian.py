@@ -12,6 +12,7 @@ from rrdns.model.names import from_text
 from support.machines.building import run
 from support.machines.systemd import Machine
 
+NEEDRESTART = "/etc/needrestart/conf.d/rrdns.conf"
 _AUDITED = '{"domain": "customer.test", "findings": []}'
 _EXCHANGE = Exchange(10, from_text("mx1.example.com"))
 _MX = f"c00c000f000100000e10{len(_EXCHANGE.name) + 2:04x}000a{_EXCHANGE.name.hex()}"
@@ -52,6 +53,22 @@ def put(machine: Machine, package: Path) -> str:
     """Install a package in a machine, and return what the installation printed."""
     machine.path("/root/rrdns.deb").write_bytes(package.read_bytes())
     return machine.run("dpkg", "--install", "/root/rrdns.deb")
+
+
+def needrestart_skips(machine: Machine) -> list[str]:
+    """Evaluate the package's settings as needrestart does; return the units that they exempt."""
+    script = """
+        use strict;
+        my %nrconf = (override_rc => {});
+        open(my $file, "<", shift) or die $!;
+        eval join("", <$file>);
+        die $@ if $@;
+        while (my ($pattern, $restart) = each %{$nrconf{override_rc}}) {
+            print for grep { /$pattern/ && !$restart } @ARGV;
+        }
+    """
+    units = ("rrdns.service", "rrdns-agent@1.service", "ssh.service")
+    return machine.run("perl", "-le", script, NEEDRESTART, *units).split()
 
 
 def audit_at_start(machine: Machine) -> None:
