@@ -162,6 +162,77 @@ def test_series_of_different_servers_have_different_legends() -> None:
                 assert "{{instance}}" in target["legendFormat"], panel["title"]
 
 
+@pytest.mark.parametrize(
+    "tile", [panel for panel in PANELS if panel["type"] == "stat"], ids=lambda tile: tile["title"]
+)
+def test_no_tile_is_green_without_data(tile) -> None:
+    defaults = tile["fieldConfig"]["defaults"]
+    mapped = {
+        mapping["options"]["match"]: mapping["options"]["result"]["color"]
+        for mapping in defaults["mappings"]
+        if mapping["type"] == "special"
+    }
+    # Grafana shows an empty result as null, in the lowest threshold's colour unless it is mapped.
+    assert mapped.get("null", defaults["thresholds"]["steps"][0]["color"]) in ("transparent", "red")
+    for target in tile["targets"]:
+        # A range query would keep the last value, and a constant would stand in for missing data.
+        assert target["instant"]
+        assert set(re.findall(r"vector\((.*?)\)", target["expr"])) <= {"NaN"}
+        if "NaN" in target["expr"]:
+            assert mapped["nan"] == "transparent"
+
+
+@pytest.mark.parametrize(
+    ("metric", "title", "limit"),
+    [
+        ("rrdns_answers_info", "Distinct configurations", "Health is not compared"),
+        ("process_cpu_seconds_total", "CPU", "without the health checker"),
+        ("process_resident_memory_bytes", "Memory", "without the health checker"),
+    ],
+)
+def test_a_panel_says_what_its_metric_omits(metric, title, limit) -> None:
+    (panel,) = (panel for panel in PANELS if metric in panel["targets"][0]["expr"])
+    assert panel["title"] == title
+    assert limit in panel["description"]
+
+
+def assert_promql(tool, directory, series, expression, expected) -> None:
+    """Assert a query's values by time and labels, for series that are scraped every 15 s."""
+    test = {
+        "interval": "15s",
+        "input_series": [{"series": name, "values": values} for name, values in series.items()],
+        "promql_expr_test": [
+            {
+                "expr": expression.replace("$instance", ".*"),
+                "eval_time": time,
+                "exp_samples": [{"labels": key, "value": value} for key, value in samples.items()],
+            }
+            for time, samples in expected.items()
+        ],
+    }
+    (directory / "test.yml").write_text(
+        yaml.safe_dump({"evaluation_interval": "15s", "tests": [test]})
+    )
+    code, said = promtool(tool, "test", "rules", directory / "test.yml")
+    assert code == 0, said
+
+
+def test_a_host_keeps_its_row_when_it_fails_open(require_program, tmp_path) -> None:
+    labels = '{instance="ns1", host="mx1", family="ipv4"}'
+    series = {f"rrdns_host_degraded{labels}": "0 1 1", f"rrdns_host_failopen{labels}": "0 0 1"}
+    expected = {"0s": {labels: 0}, "15s": {labels: 1}, "30s": {labels: 2}}
+    expression = dict(EXPRESSIONS)["MX host state"]
+    assert_promql(require_program("promtool"), tmp_path, series, expression, expected)
+
+
+def test_the_annotation_shows_a_change_between_two_steps(require_program, tmp_path) -> None:
+    (annotation,) = json.loads(DASHBOARD.read_text())["annotations"]["list"]
+    # Grafana's step is a minute. The change falls between the scrapes at 60 s and 75 s.
+    series = {'rrdns_table_generation{instance="ns1"}': "1x4 2x8"}
+    expected = {"65s": {}, "125s": {'{instance="ns1"}': 1}, "185s": {}}
+    assert_promql(require_program("promtool"), tmp_path, series, annotation["expr"], expected)
+
+
 def _mounts(service: dict[str, Any]) -> Iterator[tuple[str, str]]:
     for volume in service.get("volumes", []):
         source, target, *_ = volume.split(":")
