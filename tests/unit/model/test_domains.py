@@ -3,6 +3,7 @@
 import sys
 from collections import Counter
 from collections.abc import Iterator
+from unittest import mock
 
 import pytest
 from hypothesis import given, settings
@@ -232,3 +233,13 @@ def test_the_same_profiles_again_touch_only_the_domains_changed_since() -> None:
     parts = zip(newer_domains(domains).parts, newer_domains(added).parts, strict=True)
     assert sum(old is not new for old, new in parts) == 1
     assert added.with_profiles({"default": second})[names[0]] is second
+
+
+def test_a_growing_map_moves_its_names_in_batches() -> None:
+    names = [from_text(f"d{number}.test.") for number in range(5000)]
+    builder = DomainMapBuilder()
+    builder.add(names[:2500], PROFILES[0])
+    with mock.patch.object(domainmap, "insert", wraps=domainmap.insert) as insert:
+        builder.add(names[2500:], PROFILES[1])
+    assert [len(call.args[3]) for call in insert.call_args_list] == [1000, 1000, 500, 2500]
+    assert builder.build() == {name: PROFILES[at // 2500] for at, name in enumerate(names)}

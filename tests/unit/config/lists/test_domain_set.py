@@ -2,6 +2,7 @@
 
 from pathlib import Path
 from typing import Any
+from unittest.mock import patch
 
 import pytest
 from support.servers.sources import REST
@@ -13,6 +14,7 @@ from rrdns.config.lists.domain_set import CONFIGURATION, DomainSet
 from rrdns.config.lists.domains import MAX_REPORTED
 from rrdns.config.sources import SourceFile
 from rrdns.config.validation import check
+from rrdns.model.domains import DomainMapBuilder
 from rrdns.model.errors import ConfigError
 from rrdns.model.names import from_text, to_text
 from rrdns.model.zones import Profile
@@ -129,3 +131,27 @@ def test_a_list_of_another_kind_is_reported_once() -> None:
     ((line, message),) = result.bad_lines
     assert line == 1
     assert "this is JSON, but a list needs one domain per line" in message
+
+
+@pytest.mark.parametrize(
+    ("second", "in_list"),
+    [
+        ("names: [other.test]", 5000),
+        ("names: [d7.test]", 5000),
+        ("names: [d7.test], profile: parked", 4999),
+    ],
+)
+@pytest.mark.parametrize("operation", ["_resize", "get"])
+def test_a_second_source_adds_no_work_for_each_name(second, in_list, operation):
+    text = "".join(f"d{number}.test\n" for number in range(5000))
+
+    def load_counting(items):
+        real = getattr(DomainMapBuilder, operation)
+        with patch.object(DomainMapBuilder, operation, autospec=True, side_effect=real) as spy:
+            return _Result(items, list=text), spy.call_count
+
+    _, alone = load_counting("- {file: list}\n")
+    result, together = load_counting(f"- {{{second}}}\n- {{file: list}}\n")
+    assert len(result.lists["list"]) == in_list
+    # A repeated name is looked up to compare its profiles, and again for the message.
+    assert together - alone <= {"_resize": 0, "get": 2}[operation]
