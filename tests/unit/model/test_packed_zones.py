@@ -1,12 +1,14 @@
 """A hosted zone that is packed into bytes reads back unchanged."""
 
 from dataclasses import replace
+from unittest.mock import patch
 
 import pytest
-from support.worlds.wholezones import NAMES, ODD, PLAIN, SOA, WHOLE
+from support.worlds.wholezones import NAMES, ODD, PLAIN, SOA, WHOLE, rrset
 
+from rrdns.dns.lookup import Kind, lookup
 from rrdns.model import packed_zones as packedzones
-from rrdns.model.names import Prefix
+from rrdns.model.names import Prefix, from_text
 from rrdns.model.packed_zones import (
     contents_of,
     find,
@@ -14,8 +16,10 @@ from rrdns.model.packed_zones import (
     pack,
     whole_of,
 )
-from rrdns.model.rrtypes import A
-from rrdns.model.zones import Contents, RRset
+from rrdns.model.rrtypes import DNAME, DS, NS, A
+from rrdns.model.snapshot import Snapshot
+from rrdns.model.zone_map import ZoneMap
+from rrdns.model.zones import Contents, RRset, Zone
 
 WEB = RRset(A, 60, (b"\xc0\0\2\7",))
 
@@ -37,6 +41,42 @@ def test_contents_are_read_as_they_were_packed(contents: Contents) -> None:
     assert unpacked.has_wildcards == contents.has_wildcards
     assert whole_of(data) == WHOLE
     assert origin_of(data) == (WHOLE.profile, WHOLE.file)
+
+
+@pytest.mark.parametrize(
+    "contents",
+    [PLAIN, ODD, Contents(SOA, {b"": {NS: NAMES, DNAME: rrset(DNAME, b"\3new\0")}})],
+    ids=["plain", "odd", "dname-at-apex"],
+)
+def test_cuts_are_found_as_before_packing(contents):
+    unpacked = contents_of(pack(contents, WHOLE))
+    for owner in (*contents.prefixes, b"\7missing", None):
+        assert (owner in unpacked.cuts) == (owner in contents.cuts)
+        assert (owner in unpacked.redirections) == (owner in contents.redirections)
+    assert contents_of(pack(unpacked, WHOLE)) == contents
+
+
+@pytest.mark.parametrize(
+    ("name", "rrtype", "kind"),
+    [
+        ("www.007.test.", A, Kind.REFERRAL),
+        ("007.test.", DS, Kind.NODATA),
+        ("www.old.test.", A, Kind.ANSWER),
+        ("missing.test.", A, Kind.NXDOMAIN),
+    ],
+)
+def test_a_lookup_decodes_no_unrelated_delegation(name, rrtype, kind):
+    apex = from_text("test.")
+
+    def decoded_sets(delegations):
+        cuts = {b"\3%03d" % n: {NS: rrset(NS, b"\3www" + apex)} for n in range(delegations)}
+        contents = Contents(SOA, {**PLAIN.rrsets, **cuts, b"\3old": ODD.rrsets[b"\3old"]})
+        snapshot = Snapshot(ZoneMap({}).changed({apex: Zone(apex, contents, WHOLE)}), {}, {}, {})
+        with patch.object(packedzones, "_set_at", wraps=packedzones._set_at) as decode:
+            assert lookup(snapshot, from_text(name), rrtype, lambda *_: 0).kind is kind
+        return decode.call_count
+
+    assert decoded_sets(500) == decoded_sets(10) > 0
 
 
 def test_a_set_may_have_more_records_than_any_answer() -> None:
