@@ -3,9 +3,10 @@
 import ipaddress
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
+from functools import cached_property
 
 from rrdns.config.scalars import checked_address
-from rrdns.model.names import Name, is_below, suffix_offsets
+from rrdns.model.names import WILDCARD, Name, is_below, suffix_offsets
 from rrdns.model.rrtypes import AAAA, NS, TARGET_OFFSETS, A
 from rrdns.model.zones import RRset
 
@@ -13,7 +14,7 @@ Types = Mapping[int, RRset]
 Addresses = Mapping[Name, tuple[str, ...]]
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True)
 class ImportedZone:
     """One zone to import: its RRsets by owner, and its source."""
 
@@ -34,6 +35,20 @@ class ImportedZone:
             return all(map(checked_address, addresses_in(types)))
         except ValueError:
             return False
+
+    def wildcard_of(self, name: Name) -> Name | None:
+        """Return the wildcard that could match a name, or None if the name itself exists.
+
+        It is directly below the closest encloser (RFC 4592, section 3.3.1), and need not exist.
+        """
+        above = (name[offset:] for offset in suffix_offsets(name))
+        encloser = next((each for each in above if each in self._names), self.apex)
+        return None if encloser == name else WILDCARD + encloser
+
+    @cached_property
+    def _names(self) -> set[Name]:
+        """Every name that exists, empty non-terminals included."""
+        return {owner[offset:] for owner in self.rrsets for offset in suffix_offsets(owner)}
 
 
 def home_of(zones: Sequence[ImportedZone], name: Name) -> ImportedZone | None:

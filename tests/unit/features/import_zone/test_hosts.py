@@ -1,8 +1,14 @@
 """Tests how the zone import guesses which names are the MX hosts of filtering nodes."""
 
 import pytest
+from support.zones import moves
 
-from rrdns.features.import_zone.hosts import chosen_hosts, mail_hosts, static_names
+from rrdns.features.import_zone.hosts import (
+    chosen_hosts,
+    mail_hosts,
+    static_names,
+    wildcard_exchanges,
+)
 from rrdns.features.import_zone.model import ImportedZone
 from rrdns.model.names import Name, from_text, to_text
 from rrdns.model.rrtypes import A
@@ -65,3 +71,30 @@ def test_hosts_with_several_addresses_are_likely_filters(
     others = static_names([zone], found)
     assert [to_text(name).split(".")[0] for name in others] == unchecked.split()
     assert all(A in zone.rrsets[name] for name in (*found, *others))
+
+
+@pytest.mark.parametrize(
+    ("records", "wildcard"),
+    [
+        ("*.eu A 192.0.2.1", "*.eu"),
+        ("*.eu AAAA 2001:db8::1\n* A 192.0.2.1", "*.eu"),
+        ("* A 192.0.2.1", "*"),
+        ("* TXT text", None),
+        # A name that exists, even without records, blocks the wildcards above it.
+        ("* A 192.0.2.1\nwww.eu TXT text", None),
+        ("*.eu A 192.0.2.1\nin.eu TXT text", None),
+        ("*.eu A 192.0.2.1\nwww.in.eu TXT text", None),
+        ("*.eu A 192.0.2.1\neu NS ns.other.test.", None),
+    ],
+)
+def test_an_mx_name_uses_the_wildcard_below_its_closest_encloser(records, wildcard):
+    zones = [moves.zone(f"@ MX 10 IN.eu\n@ MX 20 mx.other.test.\n{records}\n")]
+    expected = {moves.name("in.eu"): moves.name(wildcard)} if wildcard else {}
+    assert wildcard_exchanges(zones) == expected
+    assert static_names(zones, []) == list(expected.values())
+
+
+def test_only_the_wildcard_of_an_mx_names_own_zone_counts():
+    zones = [moves.zone("* A 192.0.2.1\n"), moves.zone("@ MX 10 in.eu.example.com.\n", "a.test.")]
+    assert static_names(zones, []) == [moves.name("*")]
+    assert static_names([*zones, moves.zone("@ TXT text\n", "eu")], []) == []

@@ -63,3 +63,11 @@ def test_round_robin_names_that_stay_static_are_named():
     text = next(warnings(move(ZONE + more))).replace(".example.com.", "")
     assert "without health checks: inbound, *.in, www;" in text
     assert "A wildcard cannot be a host" in text
+
+
+def test_an_mx_name_that_only_a_wildcard_resolves_is_named():
+    planned = move(ZONE + "@ MX 30 mx3\n* A 192.0.2.1\n")
+    text = next(warnings(planned)).replace(".example.com.", "")
+    assert "without health checks: *;" in text
+    assert text.endswith("point them at your hosts. These MX names depend on a wildcard: mx3")
+    assert planned.hosts == move(ZONE).hosts
