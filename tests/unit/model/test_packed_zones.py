@@ -7,6 +7,7 @@ import pytest
 from support.worlds.wholezones import NAMES, ODD, PLAIN, SOA, WHOLE, rrset
 
 from rrdns.dns.lookup import Kind, lookup
+from rrdns.dns.places import cut_above
 from rrdns.model import packed_zones as packedzones
 from rrdns.model.names import Prefix, from_text
 from rrdns.model.packed_zones import (
@@ -77,6 +78,14 @@ def test_a_lookup_decodes_no_unrelated_delegation(name, rrtype, kind):
         return decode.call_count
 
     assert decoded_sets(500) == decoded_sets(10) > 0
+
+
+def test_a_referral_searches_for_no_name_below_the_delegation():
+    contents = contents_of(pack(ODD, WHOLE))
+    with patch.object(packedzones, "bisect_left", wraps=packedzones.bisect_left) as search:
+        assert cut_above(contents, b"\1a" * 100 + b"\3sub", A) == b"\3sub"
+    # The apex and the delegation are each looked for among the zone's two cuts.
+    assert [len(call.args[0]) for call in search.call_args_list] == [2, 2]
 
 
 def test_a_set_may_have_more_records_than_any_answer() -> None:
