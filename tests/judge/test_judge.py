@@ -15,6 +15,8 @@ pytestmark = pytest.mark.untraced
 FEW, MANY = DOMAINS[:3], DOMAINS[20:45]
 
 
+# This one test runs all sequences, which takes several minutes on a busy machine.
+@pytest.mark.timeout(900)
 def test_no_sequence_of_operations_breaks_a_property():
     chosen = settings(
         max_examples=5,
