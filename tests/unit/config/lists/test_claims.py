@@ -1,5 +1,8 @@
 """Tests merging several domain lists into one, in order of precedence."""
 
+from unittest.mock import patch
+
+import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 from support.worlds.snapshots import contents
@@ -61,6 +64,34 @@ def test_very_different_lists_are_merged_from_scratch() -> None:
     names = [from_text(f"{number}.test.") for number in range(300)]
     few, many = DomainMap.of({ONE: DEFAULT}), DomainMap.of(dict.fromkeys(names, DEFAULT))
     assert followed(few, {"file": few}, {"file": many}) is many
+
+
+def _numbered(start, stop, profile=DEFAULT):
+    return DomainMap.of({from_text(f"{number}.test."): profile for number in range(start, stop)})
+
+
+@pytest.mark.parametrize("order", [1, -1])
+@pytest.mark.parametrize("profile", [DEFAULT, PARKED], ids=["same-profile", "other-profile"])
+@pytest.mark.parametrize(("start", "stop"), [(900, 1100), (900, 1500), (500, 1010)])
+def test_precedence_does_not_depend_on_the_size_of_the_lists(start, stop, profile, order):
+    long = _numbered(0, 1000).changed({ONE: PARKED}, _numbered(950, 955))
+    short = _numbered(start, stop, profile).changed({ONE: DEFAULT}, _numbered(953, 958))
+    lists = [long, NO_DOMAINS, short][::order]
+    domains = merged(dict(zip("abc", lists, strict=True)))
+    assert _names(domains) == _first(lists)
+    assert len(domains) == len(_first(lists))
+
+
+def test_long_lists_are_merged_without_a_lookup_of_each_name():
+    lists = {"file": _numbered(0, 4000), "sql": _numbered(4000, 8000)}
+    with patch.object(DomainMap, "get", autospec=True, side_effect=DomainMap.get) as get:
+        assert len(merged(lists)) == 8000
+    assert get.call_count < 1000
+
+
+def test_a_list_that_contains_the_others_is_not_copied():
+    lists = {"file": _numbered(0, 500), "sql": _numbered(0, 1000)}
+    assert merged(lists) is lists["sql"]
 
 
 def test_a_single_list_is_not_copied() -> None:
