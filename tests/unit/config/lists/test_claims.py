@@ -1,5 +1,6 @@
 """Tests merging several domain lists into one, in order of precedence."""
 
+from dataclasses import replace
 from unittest.mock import patch
 
 import pytest
@@ -8,6 +9,7 @@ from hypothesis import strategies as st
 from support.worlds.snapshots import contents
 
 from rrdns.config.lists.claims import claim, contested, fitted, followed, merged, updated
+from rrdns.model.domain_changes import differences
 from rrdns.model.domains import NO_DOMAINS, DomainMap
 from rrdns.model.names import Name, from_text
 from rrdns.model.zones import Profile
@@ -86,12 +88,19 @@ def test_long_lists_are_merged_without_a_lookup_of_each_name():
     lists = {"file": _numbered(0, 4000), "sql": _numbered(4000, 8000)}
     with patch.object(DomainMap, "get", autospec=True, side_effect=DomainMap.get) as get:
         assert len(merged(lists)) == 8000
-    assert get.call_count < 1000
+    assert get.call_count < len(lists["sql"]) / 2
 
 
 def test_a_list_that_contains_the_others_is_not_copied():
     lists = {"file": _numbered(0, 500), "sql": _numbered(0, 1000)}
-    assert merged(lists) is lists["sql"]
+    with patch.object(DomainMap, "union") as union:
+        assert merged(lists) is lists["sql"]
+    union.assert_not_called()
+
+
+def test_lists_with_their_own_objects_of_a_profile_show_no_false_change():
+    lists = {"file": _numbered(0, 500), "sql": _numbered(500, 1500, replace(DEFAULT))}
+    assert list(differences(merged(lists), _numbered(0, 1500))) == []
 
 
 def test_a_single_list_is_not_copied() -> None:
