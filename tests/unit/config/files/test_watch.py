@@ -8,9 +8,11 @@ from collections.abc import AsyncIterator, Sequence
 from contextlib import asynccontextmanager, suppress
 from pathlib import Path
 from typing import Any
+from unittest.mock import Mock
 
 import pytest
 import watchfiles
+from support.waiting import until
 
 from rrdns.config.files import watch
 from rrdns.config.files.reading import Stamp, stamp
@@ -267,6 +269,8 @@ async def test_a_recreated_directory_is_watched_again(
     # Disable polling, so that only an inotify event can reveal the last change.
     monkeypatch.setattr(watch, "_MAX_REST_SECONDS", 1000.0)
     monkeypatch.setattr(watch, "_REST_FACTOR", 1e9)
+    start_inotify = Mock(wraps=watchfiles.main.RustNotify)
+    monkeypatch.setattr(watchfiles.main, "RustNotify", start_inotify)
     (tmp_path / "here").mkdir()
     async with watched(Stage(tmp_path / "here")) as stage:
         stage.main.write_text("two, longer")
@@ -277,6 +281,8 @@ async def test_a_recreated_directory_is_watched_again(
             stage.main.write_text(text)
             while (await stage.next())[0] != text:
                 pass
+            # Only polling would find a change just before the new watch begins.
+            await until(lambda: start_inotify.call_count >= 2, "the second watch")
 
 
 def test_an_event_is_about_the_files_that_it_names(tmp_path: Path) -> None:
