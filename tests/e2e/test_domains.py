@@ -15,9 +15,11 @@ from support.machines.processes import Background
 from support.servers.control import Control
 from support.servers.serving import RRDNS, rrdns, serving
 from support.servers.sources import listed
+from support.stages.executors import require_native
 from support.waiting import wait_until
 from support.wire.asking import Dig
 
+from rrdns.model.domains import NO_DOMAINS
 from rrdns.model.rrtypes import REFUSED
 from tools.fences import ROOT, Fence, fences
 
@@ -156,6 +158,38 @@ async def test_the_programs_of_the_documentation_list_their_domains(tmp_path: Pa
     domains.write_text("# relay domains\none.test 1\n")
     run = [word.replace("/etc/pmg/domains", str(domains)) for word in relays["command"]["run"]]
     assert await listed(tmp_path, {"command": {"run": run}}) == ["one.test"]
+
+
+def test_a_reload_removes_a_profile_whose_domains_were_overruled(path, panel, port):
+    require_native()
+    dig = Dig("127.0.0.1", port)
+    text = path.read_text().replace("server:\n", "server:\n  executor: native\n")
+    text += "  - {profile: default, file: domains.txt}\n"
+    old = '  old: {nameservers: [ns1.example.com.], mx: ["10 mx2.example.com."]}\n'
+    path.write_text(text.replace("profiles:\n", f"profiles:\n{old}"))
+    # Each list is too long for the other's overlay, so a start copies both into a new map.
+    in_file, in_api = path.parent / "domains.txt", path.parent / "panel.txt"
+    for file in (in_file, in_api):
+        numbers = range(2 * NO_DOMAINS.space)
+        file.write_text("".join(f"{file.stem}{number}.test\n" for number in numbers))
+    default = {"10 mx1.example.com.", "20 mx2.example.com."}
+
+    def run(*words):
+        done = rrdns("-c", str(path), *words)
+        assert done.returncode == 0, done.stderr
+
+    with serving(path):
+        run("domain", "add", "--file", str(in_api))
+        run("domain", "add", "moved.test", "--profile", "old")
+        assert dig.addresses("moved.test", "MX") == {"10 mx2.example.com."}
+    in_file.write_text(f"{in_file.read_text()}moved.test\n")
+    with serving(path):
+        run("domain", "remove", "moved.test")
+        path.write_text(text)
+        in_file.write_text(f"{in_file.read_text()}new.test\n")
+        run("reload")
+        for name in ("new.test", "moved.test", "domains0.test", "panel0.test"):
+            assert dig.addresses(name, "MX") == default
 
 
 # --- domain lists that suddenly lose their entries ------------------------------------------------

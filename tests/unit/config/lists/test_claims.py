@@ -10,7 +10,7 @@ from support.worlds.snapshots import contents
 
 from rrdns.config.lists.claims import claim, contested, fitted, followed, merged, updated
 from rrdns.model.domain_changes import differences
-from rrdns.model.domains import NO_DOMAINS, DomainMap
+from rrdns.model.domains import NO_DOMAINS, DomainMap, have_same_blocks
 from rrdns.model.names import Name, from_text
 from rrdns.model.zones import Profile
 
@@ -130,6 +130,22 @@ def test_a_list_with_another_configuration() -> None:
 def test_a_profile_that_is_gone_is_named_by_no_map() -> None:
     domains = DomainMap.of({ONE: DEFAULT, TWO: PARKED})
     assert fitted(domains, {"default": DEFAULT}, ()).profiles == (DEFAULT,)
+
+
+@pytest.mark.parametrize("reserved", [0, 1, 400])
+@pytest.mark.parametrize("added", [{}, {ONE: DEFAULT}, {ONE: PARKED}])
+def test_removing_an_overruled_profile_copies_the_map_once(added, reserved):
+    lists = {"a": _numbered(0, 400), "b": _numbered(400, 800), "c": _numbered(0, 1, PARKED)}
+    domains, taken = merged(lists).changed(added), _numbered(0, reserved)
+    assert domains.profiles == (DEFAULT, PARKED)
+    with patch.object(DomainMap, "union", wraps=DomainMap.union) as union:
+        assert fitted(domains, {"default": DEFAULT}, taken).profiles == (DEFAULT,)
+    union.assert_called_once()
+
+
+def test_an_overruled_profile_that_still_exists_causes_no_copy():
+    domains = DomainMap.union([_numbered(0, 2), _numbered(0, 1, PARKED)])
+    assert have_same_blocks(fitted(domains, {"default": DEFAULT, "parked": PARKED}, ()), domains)
 
 
 def test_a_domain_that_was_added_goes_with_its_profile() -> None:
