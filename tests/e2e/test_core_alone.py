@@ -57,3 +57,4 @@ server:
                     feature_modules(server, except_for={"model", "schema", "web", "routes"})
                     == set()
                 )
+                assert "import 'cryptography'" not in server.output
