@@ -127,6 +127,36 @@ def test_an_unsupported_python_is_refused_before_venv_is_created(
     assert (f"Python {version}. Choose another with PYTHON=" in done.stderr) != is_supported
 
 
+@pytest.mark.parametrize(
+    "words",
+    ["wheel", "install", "install WHEEL=rrdns.whl", "install WHEEL=rrdns.whl DESTDIR=stage"],
+)
+def test_install_refuses_an_old_python_before_it_changes_anything(require_program, source, words):
+    (source / "sitecustomize.py").write_text("import sys; sys.version_info = (3, 9, 18)")
+    (source / "venv.py").write_text("import os, sys; os.mkdir('.venv'); sys.exit(1)")
+    (source / "build/wheel").mkdir(parents=True)
+    before = set(source.rglob("*"))
+
+    def refusal(*arguments):
+        done = subprocess.run(
+            [require_program("make"), *arguments, f"PYTHON={shlex.quote(sys.executable)} -B"],
+            cwd=source,
+            env={"PATH": os.environ["PATH"], "PYTHONPATH": str(source)},
+            capture_output=True,
+            text=True,
+            timeout=60,
+            check=False,
+        )
+        # make prints each step that it runs.
+        assert (done.returncode, done.stdout) == (2, "")
+        return done.stderr.splitlines()[0]
+
+    message = refusal(*words.split())
+    assert "this is Python 3.9.18" in message
+    assert message == refusal("run")
+    assert set(source.rglob("*")) == before
+
+
 def test_an_existing_venv_needs_no_other_python(require_program) -> None:
     commands = make(
         require_program, "--dry-run", "--old-file=.venv/.runs", "test", "PYTHON=python3.10"
