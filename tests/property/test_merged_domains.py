@@ -14,6 +14,7 @@ from rrdns.model.zones import Profile
 NAMES = [from_text(f"{number}.test.") for number in range(4 * NO_DOMAINS.space)]
 SOURCES = ("file", "api", "command", "sql")
 PROFILES = ("default", "gold", "parked", "old")
+STEPS = ("fetch", "put", "drop", "overrule", "remove", "reorder", "profile", "zone")
 CONTENTS = contents("", "test.")
 
 
@@ -37,7 +38,7 @@ class World:
         names = NAMES[start : start + count]
         # A source may name a profile that has been removed, and has its own objects of the others.
         profile = Profile(self.random.choice(PROFILES), CONTENTS)
-        match self.random.choice(["fetch", "put", "drop", "overrule", "source", "profile", "zone"]):
+        match self.random.choice(STEPS):
             case "fetch":
                 self._fetch(source, names, profile)
             case "put":
@@ -46,8 +47,11 @@ class World:
                 self._change(source, {}, names)
             case "overrule":
                 self._overrule(profile)
-            case "source":
-                self._remove_or_move(source)
+            case "remove":
+                self.maps.pop(source, None)
+                self.dicts.pop(source, None)
+            case "reorder":
+                self.maps = dict(reversed(self.maps.items()))
             case "profile":
                 self._edit_or_remove(profile)
             case "zone":
@@ -77,11 +81,6 @@ class World:
             if profile.name == loser
         }
         self._change(next(iter(self.maps), SOURCES[0]), put, ())
-
-    def _remove_or_move(self, source):
-        domains, plain = self.maps.pop(source, NO_DOMAINS), self.dicts.pop(source, {})
-        if self.random.random() < 0.5:
-            self.maps[source], self.dicts[source] = domains, plain
 
     def _edit_or_remove(self, profile):
         if profile.name in self.profiles and self.random.random() < 0.5:
