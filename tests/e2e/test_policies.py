@@ -101,8 +101,9 @@ def test_round_robin_turns_the_list_by_one(settled: tuple[Dig, Control]) -> None
 
 
 def test_random_shuffles_and_all_lead_equally(settled: tuple[Dig, Control]) -> None:
-    orders = ask(settled[0], "shuffled", 30)
-    assert Counter(order[0] for order in orders) == {ONE: 10, TWO: 10, THREE: 10}
+    # Query the whole cycle of 21 rounds, because a few rounds can shuffle alike by chance.
+    orders = ask(settled[0], "shuffled", 63)
+    assert Counter(order[0] for order in orders) == {ONE: 21, TWO: 21, THREE: 21}
     assert {len(set(order)) for order in orders} == {3}
     # Plain rotation of three addresses would give only three orders; shuffling gives more.
     assert len(set(orders)) > 3
