@@ -42,6 +42,8 @@ def summary(result):
         (IMPLICIT, Reason.REJECTED, "mail", (Reason.INCONCLUSIVE, None)),
         (IMPLICIT, Reason.TIMEOUT, "mail", UNJUDGED),
         (IMPLICIT, Reason.PROTOCOL, "mail", UNJUDGED),
+        (IMPLICIT, Reason.UNREACHABLE, "mail", UNJUDGED),
+        (IMPLICIT, Reason.UNREACHABLE, "connect", (Reason.INCONCLUSIVE, None)),
         (IMPLICIT, Reason.TIMEOUT, "banner", (Reason.INCONCLUSIVE, None)),
         (IMPLICIT, Reason.BUSY, "banner", (Reason.INCONCLUSIVE, None)),
         (IMPLICIT, Reason.TLS, "tls", (Reason.INCONCLUSIVE, None)),

@@ -1,0 +1,56 @@
+"""Tests the default transaction check with nodes that drop the connection."""
+
+from dataclasses import replace
+
+import pytest
+from support.smtp.peers import PATIENT, peer, target
+from support.smtp.tls import OFFER
+from support.smtp.zoo import reset, then
+
+from rrdns.health.state import new_state
+from rrdns.model.targets import Caution, TransactionSettings
+from rrdns.prober.transaction_check import check_transaction
+
+DEFAULT = replace(PATIENT, transaction=TransactionSettings(is_implicit=True, timeout_seconds=60))
+GREETING, OK, REJECTION = b"220 filter\r\n", b"250 ok\r\n", b"550 not from you\r\n"
+
+
+async def close(reader, writer):
+    writer.close()
+
+
+each_drop = pytest.mark.parametrize("drop", [close, reset])
+each_step = pytest.mark.parametrize(
+    "replies", [(GREETING, OK), (GREETING, OK, OK)], ids=["MAIL FROM", "RCPT TO"]
+)
+
+
+async def checked(node):
+    async with peer(node) as port:
+        return await check_transaction(target(port, DEFAULT), new_state(DEFAULT, 0.0), "a", None)
+
+
+@each_drop
+@each_step
+async def test_a_dropped_connection_gets_a_warning_but_is_no_failure(replies, drop):
+    result = await checked(then(*replies, after=drop))
+    assert result.warning.caution is Caution.INCONCLUSIVE
+    assert not result.reason.is_failure
+
+
+@each_drop
+@each_step
+async def test_a_drop_after_a_rejection_gets_no_warning(replies, drop):
+    async def reject(reader, writer):
+        writer.write(REJECTION)
+        await drop(reader, writer)
+
+    result = await checked(then(*replies, after=reject))
+    assert (result.code, result.warning) == (550, None)
+    assert not result.reason.is_failure
+
+
+async def test_a_reset_after_a_demand_for_tls_gets_no_warning():
+    result = await checked(then(GREETING, OFFER, b"550 TLS required\r\n", after=reset))
+    assert (result.phase, result.warning) == ("starttls", None)
+    assert not result.reason.is_failure
