@@ -9,6 +9,7 @@ from pathlib import Path
 
 import pytest
 from support.servers.forking import REPLACEMENTS, forked_checker
+from support.servers.renewals import suspend_renewals
 from support.stages.service import RecordingNotifier
 from support.waiting import until
 
@@ -60,6 +61,7 @@ class Server:
             patch.setattr(f"rrdns.{name}", value)
         for name, value in REPLACEMENTS.items():
             patch.setattr(name, value)
+        suspend_renewals(patch.setattr)
         self._count_calls(patch, ListSource, "_refresh")
         self._count_calls(patch, Primaries, "_refresh")
         self._count_calls(patch, PresigningService, "_presign")

@@ -4,6 +4,8 @@ Imports take most of the start-up CPU time, and the tests start hundreds of serv
 fork behaves like the real program, except for settings that OpenSSL and Python read at start-up.
 Commands that depend on those settings, or change them, are started normally. On exit a fork skips
 module teardown, which would copy the memory that it shares.
+
+A forked server does not renew its signatures on the hour; see `renewals.py`.
 """
 
 import atexit
@@ -369,6 +371,7 @@ if __name__ == "__main__":
         # The C extensions are optional.
         with suppress(ImportError):
             importlib.import_module("rrdns.server.native_udp")
+        importlib.import_module("support.servers.renewals").suspend_renewals(setattr)
     for _name, _value in (dict.fromkeys(TIME_LIMITS, 90.0) | REPLACEMENTS).items():
         _replace(_name, _value)
     _compiled(AGENT[-1])

@@ -10,6 +10,7 @@ from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
+from support.servers.renewals import suspend_renewals
 from support.stages.signing import SigningStage
 from support.waiting import until
 
@@ -47,7 +48,8 @@ class Stage(SigningStage):
 
 
 @pytest.fixture
-async def world(tmp_path: Path) -> AsyncIterator[Stage]:
+async def world(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> AsyncIterator[Stage]:
+    suspend_renewals(monkeypatch.setattr)
     async with AsyncExitStack() as stack:
         yield Stage(tmp_path, stack)
 

@@ -8,6 +8,7 @@ from pathlib import Path
 import dns.rrset
 import pytest
 from support.servers.fake_resolver import fake_resolver
+from support.servers.renewals import suspend_renewals
 from support.stages.signing import SigningStage
 from support.waiting import until
 from support.worlds.signing import make_key
@@ -67,7 +68,8 @@ def tag(publisher: Publisher) -> int:
 
 
 @pytest.fixture
-async def world(tmp_path: Path) -> AsyncIterator[Stage]:
+async def world(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> AsyncIterator[Stage]:
+    suspend_renewals(monkeypatch.setattr)
     soa = "@ 60 SOA ns1.example.com. hostmaster 1 7200 900 1209600 60\n@ 60 NS ns1.example.com.\n"
     (tmp_path / "shop.test.zone").write_text(soa)
     async with AsyncExitStack() as stack:
