@@ -11,7 +11,7 @@ import pytest
 from support.machines.ports import free_port
 from support.machines.programs import missing, require_program
 from support.servers.control import Control
-from support.servers.forking import prelude
+from support.servers.forking import with_constants
 from support.servers.serving import fetch, rrdns, serving
 from support.waiting import wait_until
 
@@ -327,19 +327,11 @@ def test_an_older_backup_removes_no_acknowledged_domain(filled):
         assert filled.ask("later.test", "MX")
 
 
-# The next full hour arrives for the signing service as soon as a path exists.
-NEXT_HOUR = """
-import time, types, rrdns.features.dnssec.service as signing
-signing.time = types.SimpleNamespace(time=lambda: time.time() + 3600 * os.path.exists({!r}))
-signing._CLOCK_SECONDS = 0.05
-"""
-
-
-@pytest.mark.parametrize("clock", ["", NEXT_HOUR], ids=["now", "across a full hour"])
-def test_a_missing_directory_is_reported_until_it_is_back(filled, clock):
-    removed = filled.directory / "removed"
-    with serving(filled.path, prefix=prelude(clock.format(str(removed)))):
-        filled.state.rename(removed)
+def test_a_missing_directory_is_reported_until_it_is_back(filled):
+    # A renewal would report the keys too. This shows in every run that `suspend_renewals` works.
+    each_second = with_constants({"rrdns.features.dnssec.signer.STEP_SECONDS": 1})
+    with serving(filled.path, prefix=each_second):
+        filled.state.rename(filled.directory / "removed")
         unsaved = {"sources": "unwritable", "overrides.json": "unwritable"}
         wait_until(lambda: unsaved.items() <= filled.problems().items(), 30, "the failed writes")
         assert rrdns("-c", str(filled.path), "status", "--check").returncode == 1
