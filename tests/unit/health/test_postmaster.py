@@ -1,10 +1,12 @@
 """Tests how the default transaction check is judged, and how often it asks for the postmaster."""
 
+from itertools import pairwise
+
 import pytest
 from support.smtp.fail2ban import Fail2ban
 
 from rrdns.health.postmaster import Jail, asks_for_postmaster, judge_postmaster, judge_sender
-from rrdns.health.state import new_state, next_seconds, overridden, reset, step
+from rrdns.health.state import carried_over, new_state, next_seconds, overridden, reset, step
 from rrdns.model.targets import (
     Caution,
     Check,
@@ -12,9 +14,11 @@ from rrdns.model.targets import (
     ProbeResult,
     ProbeSettings,
     Reason,
+    Target,
     TransactionSettings,
     Verdict,
 )
+from rrdns.store.verdicts import VerdictFile
 
 IMPLICIT = TransactionSettings(is_implicit=True)
 SETTINGS = ProbeSettings(check=Check.NONE, transaction=IMPLICIT)
@@ -30,7 +34,14 @@ REPLIES = {
     "s": ProbeResult(Reason.TIMEOUT, "rcpt"),
     "m": ProbeResult(Reason.BUSY, "mail", 451),
     "n": ProbeResult(Reason.REJECTED, "mail", 550, "No null sender"),
+    # Stalwart's reply, and three that only resemble it.
+    "S": ProbeResult(Reason.REJECTED, "rcpt", 550, "5.1.2 Relay not allowed."),
+    "R": ProbeResult(Reason.REJECTED, "rcpt", 550, "5.7.1 Relay not allowed."),
+    "U": ProbeResult(Reason.REJECTED, "rcpt", 550, "5.1.2 Unknown domain"),
+    "D": ProbeResult(Reason.BUSY, "rcpt", 450, "5.1.2 Relay not allowed."),
 }
+HOUR, DAY = 3600.0, 86400.0
+CHECKS_A_DAY = int(DAY / IMPLICIT.interval_seconds)
 PASSED, REFUSES = (Reason.OK, None), (Reason.REFUSES_MAIL, None)
 
 
@@ -168,3 +179,58 @@ def test_after_a_drain_the_default_check_needs_only_a_result():
     assert state.assessment.is_pending
     result = judge_sender(REPLIES["n"], IMPLICIT, state.memory)
     assert step(state, KIND, result, 101.0, SETTINGS).assessment.counts_as_healthy
+
+
+def is_asked(state, now):
+    return asks_for_postmaster(state.memory, state.checks[KIND], now, Jail())
+
+
+@pytest.mark.parametrize("addresses", [1, 2, 8])
+def test_stalwart_is_asked_once_a_day_and_stays_up(addresses):
+    state, refused = run("S" * (2 * CHECKS_A_DAY + 1), has_witness=True, addresses=addresses)
+    assert refused == [0, DAY, 2 * DAY]
+    assert (state.verdict, state.tested[-1], state.warnings) == (Verdict.UP, "mail", [])
+
+
+def test_a_node_that_replaces_stalwart_is_tested_fully_after_a_day():
+    assert run("S" + "+" * (CHECKS_A_DAY - 1))[0].tested[-1] == "mail"
+    assert run("S" + "+" * CHECKS_A_DAY)[0].tested[-1] == "rcpt"
+
+
+def test_stalwart_fails_and_recovers_at_mail_from_during_its_pause():
+    paused = "S" * 100
+    assert run(paused + "mm")[0].verdict is Verdict.DOWN
+    state, refused = run(paused + "mmSS")
+    assert (state.verdict, refused) == (Verdict.UP, [0])
+
+
+@pytest.mark.parametrize("downtime", [10.0, 5 * HOUR])
+def test_the_pause_for_stalwart_survives_a_restart(tmp_path, downtime):
+    target, file = Target("192.0.2.11", SETTINGS), VerdictFile(tmp_path)
+    file.save({target.key: run("S")[0]}, monotonic_now=HOUR, unix_now=1e9)
+    saved = file.restore(monotonic_now=0.0, unix_now=1e9 + downtime)
+    state = carried_over(saved, [target], 0.0, is_reload=False)[target.key]
+    end = DAY - HOUR - downtime
+    assert [is_asked(state, now) for now in (0.0, end - 1, end)] == [False, False, True]
+
+
+def test_an_undrain_or_a_reset_ends_the_pause_for_stalwart():
+    state, _ = run("S")
+    drained = overridden(state, Verdict.DOWN, HOUR, SETTINGS)
+    assert not is_asked(state, HOUR)
+    assert not is_asked(drained, HOUR)
+    assert is_asked(overridden(drained, None, HOUR, SETTINGS), HOUR)
+    assert is_asked(reset(state, HOUR, SETTINGS), HOUR)
+
+
+@pytest.mark.parametrize("letter", "5RUD")
+def test_other_replies_pause_the_check_for_eleven_minutes(letter):
+    _, refused = run(letter * 100)
+    assert max(later - earlier for earlier, later in pairwise(refused)) == 660
+
+
+@pytest.mark.parametrize(("has_witness", "verdict"), [(False, Verdict.UP), (True, Verdict.DOWN)])
+def test_stalwarts_reply_is_an_ordinary_rejection_after_an_acceptance(has_witness, verdict):
+    state, refused = run("+" + "S" * 200, has_witness=has_witness)
+    assert state.verdict is verdict
+    assert refused == run("+" + "5" * 200, has_witness=has_witness)[1]

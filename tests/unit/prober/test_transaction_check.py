@@ -1,4 +1,4 @@
-"""Tests the default transaction check with nodes that drop the connection."""
+"""Tests the default transaction check with nodes that refuse it or drop the connection."""
 
 from dataclasses import replace
 
@@ -7,6 +7,8 @@ from support.smtp.peers import PATIENT, peer, target
 from support.smtp.tls import OFFER
 from support.smtp.zoo import reset, then
 
+from rrdns.health.check_state import UNCHECKED
+from rrdns.health.postmaster import Jail, asks_for_postmaster
 from rrdns.health.state import new_state
 from rrdns.model.targets import Caution, TransactionSettings
 from rrdns.prober.transaction_check import check_transaction
@@ -54,3 +56,9 @@ async def test_a_reset_after_a_demand_for_tls_gets_no_warning():
     result = await checked(then(GREETING, OFFER, b"550 TLS required\r\n", after=reset))
     assert (result.phase, result.warning) == ("starttls", None)
     assert not result.reason.is_failure
+
+
+async def test_stalwarts_reply_is_recognized_as_it_is_sent():
+    result = await checked(then(GREETING, OK, OK, b"550 5.1.2 Relay not allowed.\r\n", after=close))
+    assert (result.ok, result.code, result.warning) == (True, 550, None)
+    assert not asks_for_postmaster(result.memory, UNCHECKED, result.started_at + 3600, Jail())
