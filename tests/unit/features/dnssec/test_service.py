@@ -181,6 +181,10 @@ async def test_signatures_are_renewed_when_the_clock_has_moved_by_eight_days(
     first = publisher.table.snapshot.signed[ZONE].signer
     world.now += 8 * 86400
     await until(lambda: publisher.table.snapshot.signed[ZONE].signer is not first)
+    # The first jump also passed a key's SyncPublish time. Now only the hourly deadline is left.
+    second = publisher.table.snapshot.signed[ZONE].signer
+    world.now += 8 * 86400
+    await until(lambda: publisher.table.snapshot.signed[ZONE].signer is not second)
     # If the clock is set back, the zone is signed again for the earlier time.
     later = publisher.table.snapshot.signed[ZONE].signer
     world.now -= 8 * 86400
