@@ -50,12 +50,13 @@ def test_overflowing_lines_are_dropped_and_counted(
     pipe: tuple[int, int], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(logwriter, "_MAX_WAITING_BYTES", 10_000)
-    monkeypatch.setattr(logwriter, "_FLUSH_SECONDS", 0.01)
     reader, writer = pipe
     log = LogWriter(writer)
     for number in range(2000):
         log.emit(record(f"{number}".ljust(99)))
-    log.flush()
+    with monkeypatch.context() as patch:
+        patch.setattr(logwriter, "_FLUSH_SECONDS", 0.01)
+        log.flush()
     assert log.dropped > 1000
     lines: list[str] = []
 
@@ -65,6 +66,8 @@ def test_overflowing_lines_are_dropped_and_counted(
         return sum(int(found[1]) for found in counts if found) == log.dropped
 
     wait_until(told, 20, "every gap is told")
+    # The notice overtakes the waiting lines, so the queue may still be full.
+    log.flush()
     log.emit(record("last"))
     log.flush()
     assert "last" in read_all(reader)[-1]
