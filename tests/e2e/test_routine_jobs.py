@@ -6,11 +6,9 @@ Nor does adding, removing, renumbering or rebooting a name server. `/healthz` ne
 import asyncio
 import csv
 import json
-import os
 import re
 import shlex
 import shutil
-import signal
 import time
 from asyncio.subprocess import PIPE, STDOUT
 from collections.abc import Awaitable, Callable
@@ -36,6 +34,7 @@ from support.servers.go_live import (
     list_lengths,
 )
 from support.servers.mx_zone import LIVE_ZONE, MxZone, customer, delegation, mx_zone
+from support.servers.nsd import replace_zone
 from support.waiting import until
 
 _, *_SECTIONS = re.split(r"^## ", (DOCS / "operations.md").read_text(), flags=re.MULTILINE)
@@ -132,17 +131,15 @@ def _parent_zone(site: Installation) -> Path:
     return site.servers[0].root.with_name("parent") / "zone0"
 
 
-def _publish(site: Installation, text: str) -> None:
-    zone = _parent_zone(site)
-    zone.write_text(text)
-    os.kill(int(zone.with_name("nsd.pid").read_text()), signal.SIGHUP)
+async def _publish(site: Installation, text: str) -> None:
+    await replace_zone(_parent_zone(site), text)
 
 
 async def add_mx_name(site: Installation, _text: str) -> None:
     before = _parent_zone(site).read_text()
 
     async def publish(*records: str) -> None:
-        _publish(site, before + "".join(f"mx5 1 {each}\n" for each in records))
+        await _publish(site, before + "".join(f"mx5 1 {each}\n" for each in records))
         await until(lambda: site.resolver.ask("mx5.example.com", "A").values, "mx5 to resolve")
 
     addresses = (address for node in ALL for address in site.addresses(node))
@@ -240,7 +237,7 @@ async def add_and_remove_third_server(site: Installation) -> None:
         server.config["peers"]["servers"].append(address)
 
     # 1
-    _publish(site, with_address)
+    await _publish(site, with_address)
     await until(lambda: site.resolver.ask(f"{name}.example.com", "A").values, "its address")
     # 2
     alerts = third.config.pop("alerts")
@@ -257,7 +254,7 @@ async def add_and_remove_third_server(site: Installation) -> None:
         await server.reload()
         await _until_findings(site, {"ns-missing"}, server)
     # 4
-    _publish(site, with_address + "".join(f"{host}. NS {name}\n" for host in hosts))
+    await _publish(site, with_address + "".join(f"{host}. NS {name}\n" for host in hosts))
     await _until_findings(site, set())
     # 5
     third.config["alerts"] = alerts
@@ -268,7 +265,7 @@ async def add_and_remove_third_server(site: Installation) -> None:
     del third.config["alerts"]
     await third.reload()
     # 2
-    _publish(site, with_address)
+    await _publish(site, with_address)
     await _until_findings(site, {"ns-missing"})
     # 3
     for server in others:
@@ -283,7 +280,7 @@ async def add_and_remove_third_server(site: Installation) -> None:
     await asyncio.to_thread(site.resolver.flush)
     site.servers.remove(third)
     await third.power_off()
-    _publish(site, before)
+    await _publish(site, before)
     await site.until_returned(*ALL)
 
 
@@ -319,7 +316,7 @@ async def renumber_second_server(site: Installation) -> None:
 
     async def publish(*addresses: str) -> None:
         records = "".join(f"ns2 A {each}\n" for each in addresses)
-        _publish(site, before.replace(f"ns2 A {SERVERS['ns2']}\n", records))
+        await _publish(site, before.replace(f"ns2 A {SERVERS['ns2']}\n", records))
 
         def is_published() -> bool:
             site.resolver.flush()

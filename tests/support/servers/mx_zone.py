@@ -2,10 +2,8 @@
 
 import asyncio
 import json
-import os
 import re
 import shlex
-import signal
 from collections.abc import AsyncIterator, Iterable, Mapping
 from contextlib import asynccontextmanager
 from functools import partial
@@ -14,6 +12,7 @@ from pathlib import Path
 import yaml
 
 from support.servers.go_live import DOCS, SERVERS, Installation, block, for_tests, unstarted
+from support.servers.nsd import replace_zone
 from support.servers.resolvers import Variant
 from support.servers.serving import rrdns
 from support.servers.signed_root import replace_zsk, sign
@@ -87,7 +86,7 @@ class MxZone:
         self._registered = records
         records += self._customers
         zone = await asyncio.to_thread(_parent_zone, self.directory, self._serial, records)
-        self._load("root", zone)
+        await replace_zone(self.directory / "root/zone0", zone)
         await until(
             lambda: self.dig(ROOT[0])(".", "SOA").values[0].split()[2] == str(self._serial),
             "the parent's new zone",
@@ -104,13 +103,9 @@ class MxZone:
         before = set(ask().values)
         key = await asyncio.to_thread(replace_zsk, self.directory, "example.com.")
         signed = await asyncio.to_thread(sign, self.directory, "example.com.", LIVE_ZONE)
-        self._load("parent", signed)
+        await replace_zone(self.directory / "parent/zone0", signed)
         await until(lambda: set(ask().values) - before, "the provider's new key")
         return key
-
-    def _load(self, server: str, zone: str) -> None:
-        (self.directory / server / "zone0").write_text(zone)
-        os.kill(int((self.directory / server / "nsd.pid").read_text()), signal.SIGHUP)
 
     def import_zone(self, export: str) -> str:
         """Follow step 2 for each server's `config`; return the command's messages."""

@@ -9,14 +9,17 @@ import dns.query
 
 from rrdns.model.names import from_text
 from support.machines.processes import Background
-from support.servers import secondary_files
+from support.servers import nsd, secondary_files
 from support.wire.queries import make_query
 
 _AT_ONCE = 20
 
 
 class Place(secondary_files.Place):
-    """The address of a secondary, with methods to query it."""
+    """The address of a secondary, with methods to query it.
+
+    Once a method has returned an answer, no later query gets an older one, even from NSD.
+    """
 
     def ask(self, name: str, rrtype: str) -> set[str]:
         """Return the RDATA of the secondary's answer; empty if it has none yet."""
@@ -25,6 +28,7 @@ class Place(secondary_files.Place):
             reply = dns.query.udp(query, self.address, timeout=2, port=self.port)
         except (dns.exception.Timeout, OSError):
             return set()
+        nsd.wait_until_idle(self.directory)
         return {rdata.to_text() for rrset in reply.answer for rdata in rrset}
 
     def answers(self, names: Sequence[str], rrtype: str) -> dict[str, frozenset[str]]:
@@ -52,6 +56,7 @@ class Place(secondary_files.Place):
                     if kind not in read:
                         read[kind] = _data(reply, name)
                     given[name] = read[kind]
+        nsd.wait_until_idle(self.directory)
         return given
 
 

@@ -53,7 +53,7 @@ def _nsd(place: Place) -> list[str]:
         "198.51.100.53@53": f"{place.primary}@{place.primary_port}",
         "198.51.100.53": place.primary,
         "port: 53": f"port: {place.port}\n    ip-address: {place.address}\n    username: \"\"\n"
-                    f'    pidfile: ""\n    database: ""\n'
+                    f'    pidfile: "{place.directory}/nsd.pid"\n    database: ""\n'
                     f"    zonelistfile: {place.directory}/zone.list\n"
                     f"    xfrdfile: {place.directory}/xfrd.state\n"
                     f"    xfrdir: {place.directory}",
