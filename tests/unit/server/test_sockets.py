@@ -7,6 +7,7 @@ from collections.abc import Callable, Iterator
 from contextlib import closing
 
 import pytest
+from support.machines.gvisor import skip_in_gvisor
 from support.machines.netns import namespace
 from support.machines.ports import free_port
 from support.servers.serving import run
@@ -69,9 +70,48 @@ def test_the_receive_buffer_is_large(bind: Callable[..., list[BoundSockets]]) ->
     assert pair.udp[0].getsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF) >= default
 
 
+# A wildcard address, its protocol level, and its options for path MTU discovery and packet info.
+both_families = pytest.mark.parametrize(
+    ("address", "level", "mtu_discover", "packet_info"),
+    [
+        ("0.0.0.0", socket.IPPROTO_IP, 10, 8),
+        pytest.param("::", socket.IPPROTO_IPV6, 23, 49, marks=pytest.mark.ipv6_sockets),
+    ],
+)
+
+
+@both_families
+def test_udp_sockets_ignore_the_path_mtu(bind, address, level, mtu_discover, packet_info):
+    skip_in_gvisor("IP_PMTUDISC_OMIT")
+    (pair,) = bind(Endpoint(address, 0))
+    with socket.socket(pair.tcp.family, socket.SOCK_DGRAM) as held:
+        sockets.prepare_held(held, pair.tcp, pair.family, wildcard=True)
+        for udp in (*pair.udp, held):
+            assert udp.getsockopt(level, mtu_discover) == 5  # IP_PMTUDISC_OMIT
+            assert udp.getsockopt(level, packet_info)
+
+
+@both_families
+@pytest.mark.parametrize("code", [errno.EOPNOTSUPP, errno.ENOPROTOOPT])
+def test_a_refused_mtu_option_does_not_prevent_the_start(
+    bind, monkeypatch, address, level, mtu_discover, packet_info, code
+):
+    set_option = socket.socket.setsockopt
+
+    def refusing(sock, *option):
+        if option[:2] == (level, mtu_discover):
+            raise OSError(code, "refused")
+        set_option(sock, *option)
+
+    monkeypatch.setattr(socket.socket, "setsockopt", refusing)
+    (pair,) = bind(Endpoint(address, 0))
+    assert pair.udp[0].getsockopt(level, packet_info)
+
+
 def test_a_connection_has_small_buffers_and_sends_at_once(
     bind: Callable[..., list[BoundSockets]],
 ) -> None:
+    skip_in_gvisor("inheritance of TCP_NODELAY and SO_SNDBUF by accepted connections")
     (pair,) = bind(Endpoint("127.0.0.1", 0))
     with socket.create_connection(pair.tcp.getsockname()):
         wait_until(lambda: select.select([pair.tcp], [], [], 0)[0], 20, "the connection")

@@ -1,6 +1,7 @@
 """Zone transfers over TCP: a slow reader gets the complete zone and delays no other client."""
 
 import asyncio
+import errno
 import logging
 import socket
 import time
@@ -10,6 +11,7 @@ import dns.edns
 import dns.message
 import dns.rcode
 import pytest
+from support.machines.gvisor import skip_in_gvisor
 from support.stages.clocks import in_idle_time
 from support.stages.secondaries import FLEET, RING, signed, transferable
 from support.stages.tcp import Stage, big_snapshot, framed, is_cut, message, opened, serving
@@ -139,6 +141,7 @@ async def test_a_snapshot_stays_as_it_was_when_the_transfer_began() -> None:
 async def test_who_takes_nothing_is_cut_and_who_reads_slowly_is_not(
     kind: str, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
+    skip_in_gvisor("TIOCOUTQ on TCP sockets")
     monkeypatch.setattr(tcp_module, "_SWEEP_SECONDS", 0.05)
     async with serving(kind, table=big_table()) as stage:
         slow = signed("example.com", "AXFR")
@@ -157,6 +160,23 @@ async def test_who_takes_nothing_is_cut_and_who_reads_slowly_is_not(
         assert stage.server.misses.transferred == {("axfr", "cut"): 1}
         assert await reader.readexactly(100_000)
     assert "event=transfer_refused client=127.0.0.1 zone=example.com. kind=axfr" in caplog.text
+
+
+async def test_idle_connections_are_closed_after_a_transfer_without_tiocoutq(kind, monkeypatch):
+    def refuse(*_):
+        raise OSError(errno.ENOTTY, "Inappropriate ioctl for device")
+
+    monkeypatch.setattr(transfers_module.fcntl, "ioctl", refuse)
+    monkeypatch.setattr(tcp_module, "_SWEEP_SECONDS", 0.05)
+    patient = Limits(exempt=(), tcp_idle_timeout_seconds=600)
+    async with serving(kind, limits=patient, table=big_table()) as stage:
+        query = signed("example.com", "AXFR")
+        secondary = await begun(stage, query)
+        assert await received(secondary, query)
+        stage.server.set_limits(Limits(exempt=(), tcp_idle_timeout_seconds=0.1))
+        assert await is_cut(secondary)
+        later, _ = await stage.connect()
+        assert await is_cut(later)
 
 
 async def test_a_client_that_reads_the_end_of_a_transfer_is_not_idle():
