@@ -1,19 +1,24 @@
-"""An interrupted, partial or failed system call affects no query but its own."""
+"""A failed system call affects no query but its own, and a server that cannot receive says so."""
 
+import signal
 import subprocess
 from collections import Counter
 from collections.abc import Iterator
 from contextlib import suppress
 from pathlib import Path
+from urllib.error import HTTPError
 
 import pytest
+from dnslib import DNSRecord
 from support.machines.programs import require_compiler
-from support.servers.victim import DEADLINE_SECONDS, Victim, udp, victim
+from support.servers.serving import fetch
+from support.servers.victim import ADDRESSES, DEADLINE_SECONDS, Victim, assert_answers, udp, victim
 from support.stages.executors import require_native
 from support.waiting import wait_until
 from support.wire.queries import make_query
 
 from rrdns.model.rrtypes import ANY
+from rrdns.server.udp import BATCH
 
 # A preloaded C library that makes system calls fail in a fixed pattern, using one counter per call.
 SHIM = """
@@ -74,23 +79,55 @@ int epoll_ctl(int epoll, int operation, int fd, struct epoll_event *event) {
 """
 
 
-@pytest.fixture(scope="module")
-def shim(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """The library that makes system calls fail."""
-    directory = tmp_path_factory.mktemp("shim")
-    (directory / "shim.c").write_text(SHIM)
+# Like gVisor, this library refuses MSG_WAITFORONE. While the file $BROKEN exists, it refuses all.
+NO_WAITFORONE = """
+#define _GNU_SOURCE
+#include <dlfcn.h>
+#include <errno.h>
+#include <stdlib.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+int recvmmsg(int fd, struct mmsghdr *to, unsigned count, int flags, struct timespec *wait) {
+    __typeof__(recvmmsg) *real = dlsym(RTLD_NEXT, "recvmmsg");
+    if (flags & MSG_WAITFORONE || access(getenv("BROKEN"), F_OK) == 0) {
+        errno = EINVAL;
+        return -1;
+    }
+    /* Such a call would hold back the first query until the batch is full. */
+    if (count > 1 && !(flags & MSG_DONTWAIT))
+        abort();
+    return real(fd, to, count, flags, wait);
+}
+"""
+
+
+def preloading(code: str, directory: Path) -> list[str]:
+    """Compile a library; return the prefix of a command that preloads it."""
+    (directory / "shim.c").write_text(code)
     library = directory / "shim.so"
     source = str(directory / "shim.c")
     command = [require_compiler(), "-shared", "-fPIC", "-o", str(library), source, "-ldl"]
     subprocess.run(command, check=True, timeout=DEADLINE_SECONDS)
-    return library
+    return ["env", f"LD_PRELOAD={library}"]
 
 
 @pytest.fixture(scope="module")
-def server(shim: Path) -> Iterator[Victim]:
+def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Victim]:
     """A server whose system calls fail."""
     require_native()
-    with victim(shim.parent, prefix=["env", f"LD_PRELOAD={shim}"], executor="native") as running:
+    directory = tmp_path_factory.mktemp("shim")
+    with victim(directory, prefix=preloading(SHIM, directory), executor="native") as running:
+        yield running
+
+
+@pytest.fixture(params=["python", "native"])
+def sandboxed(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[Victim]:
+    """A server without MSG_WAITFORONE, which cannot receive while the file `broken` exists."""
+    if request.param == "native":
+        require_native()
+    prefix = [*preloading(NO_WAITFORONE, tmp_path), f"BROKEN={tmp_path}/broken"]
+    with victim(tmp_path, prefix=prefix, executor=request.param) as running:
         yield running
 
 
@@ -139,3 +176,34 @@ def test_a_connection_that_cannot_be_waited_for_is_closed(server: Victim) -> Non
     wait_until(
         lambda: server.metric("rrdns_tcp_connections") == 0, DEADLINE_SECONDS, "none is open"
     )
+
+
+def test_udp_is_answered_without_msg_waitforone(sandboxed: Victim) -> None:
+    with udp(sandboxed.port) as asker:
+        for count in (1, 2, BATCH, 2 * BATCH + 1, 1):
+            # Suspend the server, so that the queries pile up in its socket.
+            sandboxed.running.send(signal.SIGSTOP)
+            for ident in range(count):
+                asker.send(make_query("mx1.example.com.", ident=ident))
+            sandboxed.running.send(signal.SIGCONT)
+            replies = [DNSRecord.parse(asker.recv(4096)) for _ in range(count)]
+            assert [reply.header.id for reply in replies] == list(range(count))
+            assert all({str(each.rdata) for each in reply.rr} == ADDRESSES for reply in replies)
+    assert sandboxed.metric("rrdns_dns_dropped_total") == 0
+
+
+def test_a_server_is_unhealthy_while_its_receives_fail(sandboxed: Victim, tmp_path: Path) -> None:
+    def health() -> str:
+        try:
+            return fetch(f"http://127.0.0.1:{sandboxed.http}/healthz").strip()
+        except HTTPError as error:
+            return "".join(error.__notes__)
+
+    (tmp_path / "broken").touch()
+    wait_until(lambda: "makes no progress" in health(), DEADLINE_SECONDS, "/healthz to fail")
+    sandboxed.running.wait_for_output("event=loop_stuck")
+    assert sandboxed.metric("rrdns_dns_dropped_total", reason="receive_error") > 0
+    # No query is needed for the recovery, because the timeouts of an idle socket are progress.
+    (tmp_path / "broken").unlink()
+    wait_until(lambda: health() == "ok", DEADLINE_SECONDS, "/healthz to recover")
+    assert_answers(sandboxed.port, 3)

@@ -1,11 +1,13 @@
 """The Python and C UDP server loops on loopback, and client sockets to query them."""
 
+import os
 import select
 import socket
 import threading
 from collections import Counter
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager
+from pathlib import Path
 from typing import Any, Protocol
 
 from rrdns.model.endpoints import Endpoint
@@ -65,7 +67,7 @@ class Staged(Protocol):
 
     @property
     def progress(self) -> int:
-        """The number of loop iterations so far."""
+        """The number of receives that did not fail."""
 
     @property
     def runs(self) -> bool:
@@ -212,6 +214,19 @@ def loops(kind: str) -> Iterator[MakeLoop]:
             return loop_stage, loop_stage.port
 
         yield make
+
+
+@contextmanager
+def failing_receives(udp: socket.socket) -> Iterator[None]:
+    """Make every receive fail with ENOTSOCK, by putting a file in place of the socket."""
+    with Path(os.devnull).open("rb") as file:
+        saved = os.dup(udp.fileno())
+        os.dup2(file.fileno(), udp.fileno(), inheritable=False)
+    try:
+        yield
+    finally:
+        os.dup2(saved, udp.fileno(), inheritable=False)
+        os.close(saved)
 
 
 def client(port: int, address: str = "127.0.0.1") -> socket.socket:

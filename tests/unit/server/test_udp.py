@@ -6,8 +6,10 @@ import struct
 import threading
 import time
 from contextlib import ExitStack
+from types import SimpleNamespace
 
 import pytest
+from support.machines.gvisor import skip_in_gvisor
 from support.machines.ports import free_port
 from support.machines.programs import missing
 from support.stages.udp import (
@@ -19,6 +21,7 @@ from support.stages.udp import (
     MakeLoop,
     NativeStaged,
     client,
+    failing_receives,
 )
 from support.waiting import wait_until
 from support.wire.queries import make_query
@@ -115,6 +118,7 @@ def test_an_unreachable_client_does_not_delay_others(make_loop: MakeLoop) -> Non
 
 
 def test_a_query_to_a_broadcast_address_is_not_answered(make_loop: MakeLoop) -> None:
+    skip_in_gvisor("the loopback interface's broadcast address")
     loop, port = make_loop("0.0.0.0")
     with client(port) as asker, socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as shouter:
         shouter.setsockopt(socket.SOL_SOCKET, socket.SO_BROADCAST, 1)
@@ -139,6 +143,7 @@ def test_a_wildcard_socket_replies_from_the_queried_address(
 
 def test_queries_from_before_the_socket_was_prepared_are_answered(make_loop: MakeLoop) -> None:
     """A socket that systemd has opened queues datagrams without their local address."""
+    skip_in_gvisor("the loopback interface's broadcast address")
     loop, port = make_loop("0.0.0.0")
     option = socket.IPPROTO_IP, _IP_PKTINFO
     with client(port, "127.0.0.53") as asker, socket.socket(type=socket.SOCK_DGRAM) as shouter:
@@ -341,3 +346,41 @@ def test_errors_of_receiving_are_counted(
         asker.send(make_query(MX1))
         assert rcode(asker.recv(4096)) == NOERROR
     assert loop.dropped == {"receive_error": 2}
+
+
+def test_a_failed_receive_is_no_progress_but_an_empty_one_is(make_loop: MakeLoop) -> None:
+    loop, _ = make_loop()
+    with failing_receives(loop.loop._socket):
+        loop.turn()
+    assert (loop.progress, loop.dropped) == (0, {"receive_error": 1})
+    loop.turn()
+    assert (loop.progress, loop.dropped) == (1, {"receive_error": 1})
+
+
+def test_a_loop_whose_receives_fail_does_not_spin_and_stops(make_loop: MakeLoop) -> None:
+    loop, _ = make_loop()
+    with failing_receives(loop.loop._socket):
+        began = time.monotonic()
+        loop.start()
+        wait_until(lambda: loop.dropped.get("receive_error", 0) > 50, DEADLINE_SECONDS, "errors")
+        loop.stop()
+    # Each failure after the eighth is followed by a pause of 10 ms.
+    assert loop.dropped["receive_error"] <= 8 + (time.monotonic() - began) / 0.01
+
+
+def test_only_repeated_failures_cause_a_pause(
+    make_python_loop: MakeLoop, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    loop, port = make_python_loop()
+    pauses: list[float] = []
+    monkeypatch.setattr(udp, "time", SimpleNamespace(**vars(time) | {"sleep": pauses.append}))
+    with client(port) as asker:
+        for failures, expected_pauses in ((8, 0), (8, 0), (11, 3), (1, 0)):
+            pauses.clear()
+            with failing_receives(loop.loop._socket):
+                for _ in range(failures):
+                    loop.turn()
+            assert len(pauses) == expected_pauses
+            asker.send(make_query(MX1))
+            loop.turn()
+            assert rcode(asker.recv(4096)) == NOERROR
