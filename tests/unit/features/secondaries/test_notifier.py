@@ -1,6 +1,7 @@
 """Tests that NOTIFY is repeated until a secondary has the current serial."""
 
 import asyncio
+import errno
 import socket
 from collections.abc import AsyncIterator, Callable, Iterator
 from contextlib import asynccontextmanager
@@ -132,6 +133,18 @@ async def test_an_up_to_date_secondary_is_notified_once(key: TsigKey | None) -> 
         assert notifier.results == {"ok": 1}
         assert notifier.last is not None
         assert notifier.last.result == "ok"
+
+
+async def test_notify_is_sent_although_a_second_connect_fails(monkeypatch) -> None:
+    def refuse(*_):
+        raise OSError(errno.EADDRINUSE, "Address already in use")
+
+    async with stage(says()) as (secondary, notifier):
+        notifier.notify(ZONES[0])
+        monkeypatch.setattr(socket.socket, "connect", refuse)
+        notifier.notify(ZONES[1])
+        await until(lambda: not notifier.behind, "both zones")
+        assert secondary.notified == [("zone0.test.", 7), ("zone1.test.", 7)]
 
 
 async def test_a_secondary_that_acknowledges_but_never_transfers_is_behind() -> None:
