@@ -71,12 +71,14 @@ def test_accounts_are_of_a_prefix_and_a_question(server: Victim) -> None:
         assert whole(burst(other, MX1, 100)) == 100
 
 
-def test_a_client_sent_to_tcp_gets_its_answer_there(server: Victim) -> None:
-    dig = Dig("127.0.0.1", server.port)
-    with udp(server.port) as asker:
-        exhaust(asker)
+def test_a_client_sent_to_tcp_gets_its_answer_there(tmp_path: Path) -> None:
+    # With a low limit, even a slow machine can run up the largest debt before each run of dig.
+    per_second = 20
+    limits = f"exempt: [], responses_per_second: {per_second}"
+    with victim(tmp_path, limits) as server, udp(server.port) as asker:
+        dig = Dig("127.0.0.1", server.port)
         for _ in range(5):
-            burst(asker, MX1, PER_SECOND)
+            burst(asker, MX1, (WINDOW_SECONDS + 5) * per_second)
             # Every second reply is truncated, so dig's comes right after one that was dropped.
             wait_until(lambda: not burst(asker, MX1, 1), 60, "a dropped reply", pause_seconds=0)
             reply = dig("mx1.example.com", "A")

@@ -18,26 +18,27 @@ from golden.case import DIRECTORY, Case, check
 from golden.cases import CASES
 
 _DEADLINE_SECONDS = 60
-# A follow-up query that shows when a packet got no reply. It must have no precompiled answer,
-# because over UDP those replies can overtake the others, which stay in order.
-_AFTERWARDS = b"\x77\x77" + make_query("parked.test.", "ANY")[2:]
+# Follow-up queries that show when a packet got no reply: one with a precompiled answer, and one
+# without. Replies of each kind stay in order, but over UDP either kind can overtake the other.
+_FOLLOW_UPS = [make_query("parked.test.", rrtype, ident=0x7777) for rrtype in ("SOA", "ANY")]
 
 
 @dataclass(frozen=True, slots=True)
 class Client:
-    """Sends a packet and returns its reply, or None if a follow-up query is answered first."""
+    """Sends a packet and returns its reply, or None if only the follow-up queries get one."""
 
     connection: socket.socket
     tcp: bool
 
     def ask(self, packet: bytes) -> bytes | None:
         self._send(packet)
-        self._send(_AFTERWARDS)
-        reply = self._receive()
-        if reply[:2] == _AFTERWARDS[:2]:
-            return None
-        assert self._receive()[:2] == _AFTERWARDS[:2]
-        return reply
+        replies = []
+        for follow_up in _FOLLOW_UPS:
+            self._send(follow_up)
+            while (reply := self._receive())[:2] != follow_up[:2]:
+                replies.append(reply)
+        assert len(replies) <= 1
+        return replies[0] if replies else None
 
     def _send(self, packet: bytes) -> None:
         head = struct.pack("!H", len(packet)) if self.tcp else b""

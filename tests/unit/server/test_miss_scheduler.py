@@ -1,6 +1,7 @@
 """The CPU budget for queries without a precompiled reply, and how the loops share it."""
 
 import asyncio
+import itertools
 import os
 from collections.abc import AsyncIterator, Callable
 
@@ -211,6 +212,8 @@ async def test_a_flood_of_misses_leaves_turns_to_others(stage: _Stage) -> None:
 async def test_secondaries_take_nothing_from_the_time_for_others(
     stage: _Stage, monkeypatch: pytest.MonkeyPatch
 ) -> None:
+    # The real CPU clock may not tick during five answers: gVisor's advances in steps of 10 ms.
+    monkeypatch.setattr("time.thread_time", itertools.count().__next__)
     spent: list[float] = []
     monkeypatch.setattr(stage.miss_scheduler._allowance, "spend", spent.append)
     loop = stage.loops["a"]
