@@ -6,6 +6,7 @@ import sys
 from pathlib import Path
 
 import pytest
+from support.machines.gvisor import skip_in_gvisor
 
 from bench.loads.client import read_report
 from bench.loads.dnsperf import QUERIES, Answered, Load, parse, write_queries
@@ -107,6 +108,7 @@ def test_the_tree_has_descendants_and_orphans_of_the_same_session() -> None:
 
 
 def test_time_of_a_child_that_ended_is_not_lost() -> None:
+    skip_in_gvisor("/proc/PID/smaps_rollup")
     burn = "import time\nend = time.process_time() + 0.3\nwhile time.process_time() < end: pass\n"
     parent = (
         f"import subprocess, sys\nsubprocess.run([sys.executable, '-c', {burn!r}])\n"

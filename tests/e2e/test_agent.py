@@ -21,7 +21,7 @@ from types import SimpleNamespace
 import pytest
 from support.machines.ports import free_port
 from support.machines.processes import background
-from support.machines.programs import require_namespaces, require_program
+from support.machines.programs import require_namespaces, require_program, without_root_privileges
 from support.machines.systemd import systemd_machine
 from support.servers import forking
 from support.servers.serving import run
@@ -160,11 +160,6 @@ def send(port, count=1):
 def once(config, *options, prefix=()):
     result = run([*prefix, *forking.AGENT, "--once", f"--config={config}", *options])
     return result.returncode, (result.stdout + result.stderr).strip()
-
-
-def without_capabilities():
-    """Return a command prefix that makes root subject to file modes too."""
-    return [] if os.geteuid() else [require_program("setpriv"), "--bounding-set=-all", "--"]
 
 
 def test_dead_hung_and_refusing_filters_are_down(node):
@@ -396,7 +391,7 @@ def test_agent_is_not_up_about_a_directory_that_it_cannot_read(config, tmp_path,
     config(queue="active")
     (tmp_path / name).mkdir(0)
     drain = f"--drain-file={tmp_path}/closed/drain"
-    code, reply = once(tmp_path, drain, prefix=without_capabilities())
+    code, reply = once(tmp_path, drain, prefix=without_root_privileges())
     (tmp_path / name).rmdir()
     assert code == 3
     assert reply.startswith(f"# cannot tell: {cause}")
@@ -488,7 +483,7 @@ def test_spamd_socket_that_is_closed_to_the_agent_is_not_down(tmp_path):
     (path := tmp_path / "spamd").touch(0)
     with_pipe(tmp_path, f"/usr/bin/spamc -F /dev/null -U {path}")
     reply = f"up ready # not tested: filter scan: the agent has no access to {path}"
-    assert once(tmp_path, prefix=without_capabilities()) == (0, reply)
+    assert once(tmp_path, prefix=without_root_privileges()) == (0, reply)
 
 
 @pytest.mark.parametrize(

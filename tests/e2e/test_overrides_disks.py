@@ -8,6 +8,7 @@ from pathlib import Path
 
 import pytest
 from support.machines.disks import disk
+from support.machines.gvisor import skip_in_gvisor
 from support.machines.processes import background
 from support.servers.control import Control
 from support.servers.serving import RRDNS, configuration, rrdns, serving
@@ -115,6 +116,7 @@ def test_a_full_disk_stops_nothing_and_is_reported(path: Path, state: Path, port
 
 
 def test_a_read_only_disk_stops_nothing_and_is_reported(path: Path, state: Path, port: int) -> None:
+    skip_in_gvisor("read-only remounts")
     dig, control = Dig("127.0.0.1", port), Control(path.parent / "control.sock")
     with disk(state) as small:
         with serving(path) as server:

@@ -9,7 +9,7 @@ import dns.message
 import dns.query
 import pytest
 from support.machines.ports import free_port
-from support.machines.programs import missing, require_program
+from support.machines.programs import missing, without_root_privileges
 from support.servers.control import Control
 from support.servers.forking import with_constants
 from support.servers.serving import fetch, rrdns, serving
@@ -161,13 +161,6 @@ def with_every_file(filled):
         with filled.path.open("a") as file:
             file.write(ALL_FEATURES.format(silent=silent))
         yield filled
-
-
-def without_root_privileges():
-    """Return a command prefix with which file modes apply to root, too."""
-    if os.geteuid() != 0:
-        return []
-    return [require_program("setpriv"), "--bounding-set=-all", "--inh-caps=-all", "--"]
 
 
 def test_intact_files_raise_no_alarm(with_every_file):

@@ -10,6 +10,7 @@ from pathlib import Path
 
 import pytest
 from support.machines.everyone import ROOT, prefix
+from support.machines.gvisor import skip_in_gvisor
 from support.machines.ports import free_port
 from support.machines.programs import missing
 from support.servers.serving import complaints, configuration, rrdns, serving
@@ -48,6 +49,7 @@ def _status(pid: int) -> dict[str, str]:
 
 
 def test_a_server_started_as_root_gives_up_all_of_it(directory: Path) -> None:
+    skip_in_gvisor("NoNewPrivs and CapAmb in /proc/PID/status")
     wanted = pwd.getpwnam(USER)
     # A port that only root may bind.
     port = _low_port()

@@ -10,6 +10,7 @@ import stat
 import sys
 from pathlib import Path
 
+from support.machines.gvisor import skip_in_gvisor
 from support.machines.programs import require_program
 
 ROOT = Path(__file__).parents[3]
@@ -17,6 +18,7 @@ ROOT = Path(__file__).parents[3]
 
 def prefix(stash: Path) -> list[str]:
     """Return a command prefix that sets up the view; `stash` is an empty directory for mounts."""
+    skip_in_gvisor("private mount namespaces")
     lines = ["set -e"]
     replaced: dict[Path, Path] = {}
     for needed in dict.fromkeys(Path(p).resolve() for p in (sys.base_prefix, sys.prefix, ROOT)):

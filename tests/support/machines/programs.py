@@ -11,6 +11,7 @@ from typing import NoReturn
 
 import pytest
 
+from support.machines.gvisor import skip_in_gvisor
 from support.waiting import DEADLINE_SECONDS
 
 # program -> the Debian package that has it
@@ -126,6 +127,8 @@ def require_program(name: str) -> str:
     """Return the path of a program; if it is missing, skip the test with an install hint."""
     # Checked where the program is installed too, because CI would otherwise never see it.
     assert _install_command(name), f"add {name} to PACKAGES in {__file__}"
+    if name == "unbound":
+        skip_in_gvisor("IP_PMTUDISC_OMIT, without which Unbound does not start")
     required.add(name)
     return find_program(name) or missing(not_installed(name))
 
@@ -163,6 +166,7 @@ def require_systemd_analyze() -> str:
 
 def require_namespaces() -> None:
     """Skip the test (fail it under CI) if network namespaces cannot be created."""
+    skip_in_gvisor("network namespaces with nftables and routing rules")
     require_program("ip")
     if not _can_make_namespaces():
         missing("network namespaces need root (CAP_NET_ADMIN and CAP_SYS_ADMIN)")
@@ -172,6 +176,13 @@ def require_prlimit() -> None:
     """Skip the test (fail it under CI) if Python cannot set the limits of another process."""
     if not hasattr(resource, "prlimit"):
         missing("this build of Python lacks resource.prlimit")
+
+
+def without_root_privileges() -> list[str]:
+    """Return a command prefix with which file modes apply to root, too."""
+    if os.geteuid() != 0:
+        return []
+    return [require_program("setpriv"), "--bounding-set=-all", "--inh-caps=-all", "--"]
 
 
 def missing(reason: str) -> NoReturn:

@@ -7,6 +7,7 @@ import sys
 from pathlib import Path
 
 import pytest
+from support.machines.gvisor import skip_in_gvisor
 from support.stages.clocks import fast_forward
 from support.waiting import until
 
@@ -110,6 +111,7 @@ async def test_number_is_bounded_and_cancelling_frees_the_slot(tmp_path, monkeyp
 
 
 async def test_plugin_ends_when_the_checker_is_killed(tmp_path):
+    skip_in_gvisor("O_ASYNC signals to a process group when a pipe closes")
     program = (
         "import asyncio, sys; from rrdns.prober.command_check import CommandRunner;"
         "asyncio.run(CommandRunner().run(sys.argv[1:], timeout_seconds=600))"

@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from support.machines.gvisor import skip_in_gvisor
 from support.stages.tcp import (
     MX1,
     big_snapshot,
@@ -90,6 +91,7 @@ async def test_a_client_that_was_cut_keeps_no_place_in_the_line_of_misses() -> N
 
 @pytest.mark.parametrize("threads", [1, 2])
 async def test_without_a_descriptor_a_client_waits_until_there_is_one(threads):
+    skip_in_gvisor("an accept() that keeps the connection queued after EMFILE")
     soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     errors: list[object] = []
 

@@ -14,6 +14,7 @@ from contextlib import ExitStack
 from dataclasses import fields, replace
 
 import pytest
+from support.machines.gvisor import skip_in_gvisor
 from support.stages.executors import require_native
 from support.stages.udp import CONFIG, DEADLINE_SECONDS, MX1, SNAPSHOT, TABLE, MakeLoop, client
 from support.waiting import until, wait_until
@@ -271,6 +272,7 @@ def test_stop_leaves_no_descriptor_open(make_native_loop: MakeLoop) -> None:
 def test_a_loop_reports_how_long_it_waited_for_a_core(
     make_native_loop: MakeLoop, monkeypatch: pytest.MonkeyPatch
 ) -> None:
+    skip_in_gvisor("/proc/PID/schedstat")
     loop, port = make_native_loop()
     began = time.monotonic()
     loop.start()

@@ -4,12 +4,14 @@ import threading
 import time
 
 import pytest
+from support.machines.gvisor import skip_in_gvisor
 
 from rrdns.server import threads
 from rrdns.server.threads import LoopThread
 
 
 def test_reports_how_long_it_waited_for_a_core_while_it_lives() -> None:
+    skip_in_gvisor("/proc/PID/schedstat")
     over = threading.Event()
     thread = LoopThread("test", over.wait)  # type: ignore[arg-type]
     assert thread.waited_seconds is None
