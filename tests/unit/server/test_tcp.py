@@ -7,6 +7,7 @@ from dataclasses import replace
 from typing import Any
 
 import pytest
+from support.machines.gvisor import skip_in_gvisor
 from support.stages.tcp import (
     MX1,
     SNAPSHOT,
@@ -177,6 +178,7 @@ async def test_a_fault_of_the_executor_costs_one_answer_and_no_connection(
 
 
 async def test_close_answers_received_queries(kind: str) -> None:
+    skip_in_gvisor("TCP delivery on loopback before send() returns")
     async with serving(kind) as stage:
         reader, writer = await stage.connect()
         await opened(stage, 1)

@@ -4,6 +4,7 @@ import re
 from pathlib import Path
 
 from prometheus_client import CollectorRegistry, ProcessCollector
+from support.machines.gvisor import skip_in_gvisor
 
 from rrdns.model.rrtypes import RCODE_MNEMONICS
 from rrdns.model.targets import Family, Verdict
@@ -40,6 +41,7 @@ def test_the_families_match_the_code_in_order() -> None:
 
 
 def test_the_metrics_of_the_process_are_listed() -> None:
+    skip_in_gvisor("/proc/PID/limits")
     _, _, after = PAGE.partition("The usual metrics of a process")
     found = [
         f"{metric.name}_total" if metric.type == "counter" else metric.name
