@@ -1,12 +1,17 @@
 """`make run` starts the demo, and the README shows its real output."""
 
 import json
+import os
 import re
+import signal
+import socket
 from collections.abc import Iterator
+from contextlib import AbstractContextManager, nullcontext
 from pathlib import Path
 from typing import NamedTuple
 
 import pytest
+from support.machines.gvisor import is_gvisor, skip_in_gvisor
 from support.machines.netns import Namespace, namespace
 from support.machines.processes import Background, background
 from support.machines.programs import missing, require_program
@@ -31,16 +36,40 @@ class Demo(NamedTuple):
     nodes: dict[str, int]
 
 
+class OwnNetwork(Namespace):
+    """The network namespace in which the tests themselves run."""
+
+    def command(self, *words: str) -> list[str]:
+        return list(words)
+
+
+def demo_network() -> AbstractContextManager[Namespace]:
+    """Return a new namespace or, since gVisor may be unable to make one, the sandbox's own."""
+    if not is_gvisor():
+        return namespace()
+    for address, port in (("127.0.0.1", 5300), ("127.0.0.1", 9353), ("127.0.1.1", 2525)):
+        try:
+            socket.create_server((address, port)).close()
+        except OSError:
+            skip_in_gvisor(f"network namespaces, and the demo's port {port} is in use")
+    return nullcontext(OwnNetwork("sandbox"))
+
+
+def send(option: str, pid: int) -> None:
+    """Do what `kill OPTION PID` does in a shell; small containers lack the program `kill`."""
+    os.kill(pid, signal.Signals[option.replace("-", "SIG")])
+
+
 @pytest.fixture(scope="module")
 def demo(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Demo]:
-    """`make run` in a namespace, so that its fixed ports are free; the last test stops it."""
+    """`make run` in a network where its fixed ports are free; the last test stops it."""
     make = require_program("make")
     if not (ROOT / ".venv/bin/rrdns").exists():
         missing("`make run` is not set up: run `make setup`")
     # The namespace cannot reach the package index, so tell make that the installation is up to
     # date.
     command = [make, "--directory", str(ROOT), "--old-file=.venv/.runs", "run"]
-    with namespace() as inside:
+    with demo_network() as inside:
         program = Background(inside.command(*command), tmp_path_factory.mktemp("demo") / "demo.log")
         try:
             text = program.wait_for_output("Ctrl-C")
@@ -70,8 +99,8 @@ def test_stopping_a_demo_node_changes_the_answers(demo: Demo) -> None:
         assert dig.addresses(f"{host}.example.com") == SECONDARIES
     assert len(dig("customer.test", "MX").values) == 4
 
-    node = str(demo.nodes["server1"])
-    demo.inside.run("kill", "-USR1", node)
+    node = demo.nodes["server1"]
+    send("-USR1", node)
     wait_until(
         lambda: (
             dig.addresses("mx1.example.com") == PRIMARIES - {"127.0.1.1"}
@@ -80,7 +109,7 @@ def test_stopping_a_demo_node_changes_the_answers(demo: Demo) -> None:
         60,
         "a stopped node leaves the answers",
     )
-    demo.inside.run("kill", "-USR2", node)
+    send("-USR2", node)
     wait_until(lambda: dig.addresses("mx1.example.com") == PRIMARIES, 60, "the node comes back")
     path = Path(re.search(r"-c (\S+)", demo.program.output)[1])
     assert_no_slower_than_defaults(Control(path.with_name("control.sock")))
@@ -89,7 +118,7 @@ def test_stopping_a_demo_node_changes_the_answers(demo: Demo) -> None:
 @pytest.mark.parametrize(("option", "reason"), [("-ALRM", "refuses_mail"), ("-URG", "unfiltered")])
 def test_breaking_a_demo_filter_changes_the_answers(demo: Demo, option: str, reason: str) -> None:
     dig = Dig("127.0.0.1", 5300, demo.inside.command())
-    node = str(demo.nodes["server1"])
+    node = demo.nodes["server1"]
     assert f"kill {option} {node} " in demo.program.output
 
     def rotation() -> set[str]:
@@ -97,10 +126,10 @@ def test_breaking_a_demo_filter_changes_the_answers(demo: Demo, option: str, rea
 
     everything = PRIMARIES | SECONDARIES
     wait_until(lambda: rotation() == everything, 60, "all nodes are in rotation")
-    demo.inside.run("kill", option, node)
+    send(option, node)
     wait_until(lambda: everything - rotation() == {"127.0.1.1", "127.0.2.1"}, 60, "its removal")
     demo.program.wait_for_output(reason)
-    demo.inside.run("kill", "-USR2", node)
+    send("-USR2", node)
     wait_until(lambda: rotation() == everything, 60, "its return")
 
 
@@ -142,7 +171,7 @@ def test_the_readme_commands_print_the_documented_output(demo: Demo) -> None:
     assert not _prints(demo, *metric)
     # The README's process ID is an example; the comment names the node.
     option, node = re.fullmatch(r"kill (-\w+) \d+ +# stop (\w+),.*", kill).groups()
-    demo.inside.run("kill", option, str(demo.nodes[node]))
+    send(option, demo.nodes[node])
     wait_until(lambda: _prints(demo, *failover), 60, "the answer without the node")
     wait_until(lambda: _prints(demo, *metric), 60, "the changed metric")
 
@@ -165,7 +194,7 @@ def test_the_readme_configuration_is_served_by_its_commands(tmp_path: Path) -> N
 
 
 def test_ctrl_c_ends_the_demo_and_all_of_it(demo: Demo) -> None:
-    demo.inside.run("kill", "-INT", "--", f"-{demo.program.pid}")
+    send("-INT", -demo.program.pid)
     demo.program.wait()
     wait_until(
         lambda: not any(Path(f"/proc/{pid}").exists() for pid in demo.nodes.values()),

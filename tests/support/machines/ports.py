@@ -13,7 +13,7 @@ import socket
 from support.machines.gvisor import is_gvisor
 
 # Ephemeral ports begin at 16000 in gVisor, and at 32768 in Linux.
-_FIRST, _END = (10_000, 16_000) if is_gvisor() else (12_000, 32_000)
+_FIRST, _END = (10_100, 16_000) if is_gvisor() else (12_000, 32_000)
 # Ports are handed out in sequence, because an allocated port may not be bound yet. The start is
 # random, so that two test runs on one machine are unlikely to collide.
 _turns = itertools.count(random.SystemRandom().randrange(_END - _FIRST))

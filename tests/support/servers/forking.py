@@ -374,9 +374,10 @@ if __name__ == "__main__":
         importlib.import_module("support.servers.renewals").suspend_renewals(setattr)
     for _name, _value in (dict.fromkeys(TIME_LIMITS, 90.0) | REPLACEMENTS).items():
         _replace(_name, _value)
-    # Keep the CPU budget for queries without a precompiled answer as on an idle machine. On a busy
-    # one, and always in gVisor, it would shrink to a few dozen queries a second.
-    _replace("rrdns.server.miss_scheduler._MIN_SHARE", 0.5)
+    if not Path("/proc/self/schedstat").exists():
+        # Without these statistics, as in gVisor, queries without a precompiled answer get the
+        # smallest CPU budget. A test that sends thousands of them would take minutes.
+        _replace("rrdns.server.miss_scheduler._MIN_SHARE", 0.5)
     _compiled(AGENT[-1])
     gc.freeze()
     _serve(socket.socket(fileno=int(sys.argv[1])))
