@@ -11,6 +11,7 @@ from urllib.error import HTTPError
 import pytest
 from dnslib import DNSRecord
 from support.machines.programs import require_compiler
+from support.servers.forking import with_constants
 from support.servers.serving import fetch
 from support.servers.victim import ADDRESSES, DEADLINE_SECONDS, Victim, assert_answers, udp, victim
 from support.stages.executors import require_native
@@ -117,7 +118,10 @@ def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Victim]:
     """A server whose system calls fail."""
     require_native()
     directory = tmp_path_factory.mktemp("shim")
-    with victim(directory, prefix=preloading(SHIM, directory), executor="native") as running:
+    # With the smallest CPU budget, a busy machine takes too long for the test's ANY queries.
+    full_budget = with_constants({"rrdns.server.miss_scheduler._MIN_SHARE": 0.5})
+    prefix = [*preloading(SHIM, directory), *full_budget]
+    with victim(directory, prefix=prefix, executor="native") as running:
         yield running
 
 

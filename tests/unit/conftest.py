@@ -26,6 +26,7 @@ TIME_LIMITS = {
     "dns.client.direct": ["_TIMEOUT_SECONDS"],
     "dns.client.resolver": ["_TIMEOUT_SECONDS", "_SERVER_TIMEOUT_SECONDS"],
     "features.acme.propagation": ["_QUERY_SECONDS", "_RESOLVE_SECONDS"],
+    "features.alerts.channels": ["_SECONDS", "_APPRISE_SECONDS", "_SMTP_SECONDS"],
     "features.dnssec.first_keys": ["_START_SECONDS", "_SECONDS"],
     "features.dnssec.parent_watch": ["_RECHECK_SECONDS", "_PEER_SECONDS"],
     "features.dnssec.peer_keys": ["_QUERY_SECONDS"],

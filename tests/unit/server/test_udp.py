@@ -103,6 +103,7 @@ def raw_datagram(source_port: int, port: int, payload: bytes) -> bytes:
 
 
 def test_an_unreachable_client_does_not_delay_others(make_loop: MakeLoop) -> None:
+    skip_in_gvisor("raw sockets")
     loop, port = make_loop()
     try:
         raw = socket.socket(socket.AF_INET, socket.SOCK_RAW, socket.IPPROTO_UDP)
