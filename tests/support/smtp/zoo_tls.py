@@ -50,6 +50,8 @@ async def one_by_one(reader: asyncio.StreamReader, writer: asyncio.StreamWriter)
         for octet in b"250-mx\r\n":
             writer.write(bytes([octet]))
         await writer.drain()
+        # drain() yields only when the socket's buffers are full, which can take minutes in gVisor.
+        await asyncio.sleep(0)
 
 
 def by_hand(make: Callable[[], ssl.SSLContext]) -> Handler:
