@@ -10,8 +10,10 @@ import pytest
 from support.machines.gvisor import skip_in_gvisor
 from support.machines.netns import namespace
 from support.machines.ports import free_port
+from support.machines.programs import without_root_privileges
 from support.servers.serving import run
-from support.waiting import wait_until
+from support.waiting import DEADLINE_SECONDS, wait_until
+from support.wire.raw_udp import raw_socket, send_damaged
 
 from rrdns.model.endpoints import Endpoint
 from rrdns.model.errors import StartError
@@ -92,20 +94,59 @@ def test_udp_sockets_ignore_the_path_mtu(bind, address, level, mtu_discover, pac
 
 
 @both_families
-@pytest.mark.parametrize("code", [errno.EOPNOTSUPP, errno.ENOPROTOOPT])
-def test_a_refused_mtu_option_does_not_prevent_the_start(
+@pytest.mark.parametrize("code", [errno.EOPNOTSUPP, errno.ENOPROTOOPT, errno.EPERM, errno.ENOMEM])
+def test_a_refused_mtu_option_or_filter_does_not_prevent_the_start(
     bind, monkeypatch, address, level, mtu_discover, packet_info, code
 ):
     set_option = socket.socket.setsockopt
 
     def refusing(sock, *option):
-        if option[:2] == (level, mtu_discover):
+        if option[:2] in ((level, mtu_discover), (socket.SOL_SOCKET, sockets._SO_ATTACH_FILTER)):
             raise OSError(code, "refused")
         set_option(sock, *option)
 
     monkeypatch.setattr(socket.socket, "setsockopt", refusing)
     (pair,) = bind(Endpoint(address, 0))
     assert pair.udp[0].getsockopt(level, packet_info)
+
+
+both_loopbacks = pytest.mark.parametrize(
+    "address", ["127.0.0.1", pytest.param("::1", marks=pytest.mark.ipv6)]
+)
+
+
+@both_loopbacks
+def test_a_held_socket_does_not_queue_damaged_datagrams(bind, address):
+    (pair,) = bind(Endpoint(address, 0))
+    family = pair.tcp.family
+    with raw_socket(family) as raw, socket.socket(family, socket.SOCK_DGRAM) as held:
+        held.bind((address, 0))
+        sockets.prepare_held(held, pair.tcp, pair.family, wildcard=False)
+        send_damaged(raw, pair.endpoint.port, *held.getsockname()[:2])
+        # The last counter of SO_MEMINFO is that of dropped packets.
+        wait_until(lambda: any(held.getsockopt(socket.SOL_SOCKET, 55, 36)[-4:]), 60, "the drop")
+        pair.udp[0].sendto(bytes(60_000), held.getsockname())
+        held.settimeout(DEADLINE_SECONDS)
+        assert held.recv(65_535) == bytes(60_000)
+
+
+DETACH_FILTERS = """
+import socket, sys
+from rrdns.server.sockets import Endpoint, bind_all, prepare_held
+
+(pair,) = bind_all([Endpoint(sys.argv[1], 0)], 2)
+held = socket.socket(pair.tcp.family, socket.SOCK_DGRAM)
+prepare_held(held, pair.tcp, pair.family, wildcard=False)
+for udp in (*pair.udp, held):
+    udp.setsockopt(socket.SOL_SOCKET, 27, 0)  # SO_DETACH_FILTER fails if there is no filter.
+"""
+
+
+@both_loopbacks
+def test_every_udp_socket_gets_its_filter_without_capabilities(address):
+    skip_in_gvisor("socket filters")
+    done = run([*without_root_privileges(), sys.executable, "-c", DETACH_FILTERS, address])
+    assert done.returncode == 0, done.stderr
 
 
 def test_a_connection_has_small_buffers_and_sends_at_once(

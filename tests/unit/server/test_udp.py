@@ -2,7 +2,6 @@ import ctypes
 import errno
 import logging
 import socket
-import struct
 import threading
 import time
 from contextlib import ExitStack
@@ -11,7 +10,6 @@ from types import SimpleNamespace
 import pytest
 from support.machines.gvisor import skip_in_gvisor
 from support.machines.ports import free_port
-from support.machines.programs import missing
 from support.stages.udp import (
     CONFIG,
     DEADLINE_SECONDS,
@@ -25,6 +23,7 @@ from support.stages.udp import (
 )
 from support.waiting import wait_until
 from support.wire.queries import make_query
+from support.wire.raw_udp import raw_datagram, raw_socket, send_damaged
 from support.worlds.assessments import Assessed
 from support.worlds.tables import expected, first_address, rcode
 
@@ -98,18 +97,9 @@ def test_datagrams_of_odd_sizes(make_loop: MakeLoop) -> None:
     assert loop.dropped == {"oversized": 2, "short": 1}
 
 
-def raw_datagram(source_port: int, port: int, payload: bytes) -> bytes:
-    return struct.pack("!4H", source_port, port, 8 + len(payload), 0) + payload
-
-
 def test_an_unreachable_client_does_not_delay_others(make_loop: MakeLoop) -> None:
-    skip_in_gvisor("raw sockets")
     loop, port = make_loop()
-    try:
-        raw = socket.socket(socket.AF_INET, socket.SOCK_RAW, socket.IPPROTO_UDP)
-    except PermissionError:
-        missing("raw sockets need CAP_NET_RAW")
-    with raw, client(port) as asker:
+    with raw_socket() as raw, client(port) as asker:
         asker.send(make_query(MX1, ident=1))
         raw.sendto(raw_datagram(0, port, make_query(MX1, ident=2)), ("127.0.0.1", 0))
         asker.send(make_query(MX1, ident=3))
@@ -226,6 +216,22 @@ def test_an_idle_loop_makes_progress_and_stops(make_loop: MakeLoop) -> None:
     progress = loop.progress
     assert not loop.runs
     assert loop.progress == progress
+
+
+@pytest.mark.parametrize("address", ["127.0.0.1", pytest.param("::1", marks=pytest.mark.ipv6)])
+def test_wrong_checksums_do_not_stall_an_idle_loop(make_loop, address):
+    loop, port = make_loop(address)
+    with client(port, address) as asker, raw_socket(asker.family) as raw:
+
+        def has_progressed():
+            send_damaged(raw, asker.getsockname()[1], address, port)
+            return loop.progress >= 2
+
+        loop.start()
+        wait_until(has_progressed, DEADLINE_SECONDS, "progress despite damaged datagrams")
+        asker.send(make_query(MX1))
+        assert rcode(asker.recv(4096)) == NOERROR
+    assert not loop.dropped
 
 
 def test_a_loop_that_never_started_stops(make_loop: MakeLoop) -> None:
