@@ -1,14 +1,18 @@
 """Queries and replies over UDP and TCP, against a misbehaving server on loopback."""
 
 import asyncio
+import select
 import socket
-from contextlib import ExitStack
+from contextlib import ExitStack, contextmanager
+from unittest.mock import Mock
 
 import dns.flags
 import dns.message
 import dns.rcode
 import pytest
 from support.machines.ports import free_port
+from support.waiting import DEADLINE_SECONDS
+from support.wire.raw_udp import raw_socket, send_damaged
 
 from rrdns.dns.client.exchange import (
     CHECKING_DISABLED,
@@ -67,6 +71,68 @@ async def test_only_the_reply_to_the_question_counts() -> None:
     # A FORMERR reply is accepted without a question section, which the server could not parse.
     refused = QUESTION[:2] + b"\x80\x01" + bytes(8)
     assert await _exchanged(refused) == refused
+
+
+@pytest.fixture
+def udp_server():
+    with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as server:
+        server.bind(("127.0.0.1", 0))
+        yield server
+
+
+def reply_during_send(monkeypatch, send_replies):
+    """Call `send_replies` with the client's address, and return from send() once one is queued."""
+
+    def send(sock, _):
+        send_replies(sock.getsockname())
+        poller = select.poll()
+        poller.register(sock, select.POLLIN)
+        assert poller.poll(DEADLINE_SECONDS * 1000)
+
+    monkeypatch.setattr(socket.socket, "send", send)
+
+
+@contextmanager
+def receiving(server, results):
+    """Keep the client's socket readable, and let its recv() return or raise these results."""
+    with pytest.MonkeyPatch.context() as patch:
+        reply_during_send(patch, lambda client: server.sendto(b"never read", client))
+        patch.setattr(socket.socket, "recv", Mock(side_effect=results))
+        yield Endpoint(*server.getsockname())
+
+
+async def test_a_reply_with_a_wrong_checksum_counts_as_lost(udp_server, monkeypatch):
+    where, receive, empty_reads = Endpoint(*udp_server.getsockname()), socket.socket.recv, []
+
+    def recv(sock, size):
+        try:
+            return receive(sock, size)
+        except BlockingIOError:
+            empty_reads.append(sock)
+            udp_server.sendto(_reply(QUESTION), sock.getsockname())
+            raise
+
+    with raw_socket() as raw, monkeypatch.context() as patch:
+        reply_during_send(patch, lambda client: send_damaged(raw, where.port, *client))
+        patch.setattr(socket.socket, "recv", recv)
+        assert await exchange(QUESTION, where, DEADLINE_SECONDS) == _reply(QUESTION)
+    assert empty_reads
+
+
+async def test_a_discarded_reply_is_no_network_error(udp_server):
+    with receiving(udp_server, [BlockingIOError, _reply(QUESTION)]) as where:
+        assert await what_fails(QUESTION, where, DEADLINE_SECONDS, over_tcp=False) is None
+
+
+@pytest.mark.parametrize("damaged", [BlockingIOError, b"no DNS message"])
+async def test_a_stream_of_damaged_replies_does_not_extend_the_deadline(udp_server, damaged):
+    with receiving(udp_server, [*[damaged] * 1000, _reply(QUESTION)]) as where:
+        assert await exchange(QUESTION, where, 0) is None
+
+
+async def test_a_stalled_client_finds_its_reply_behind_other_datagrams(udp_server):
+    with receiving(udp_server, [*[QUESTION] * 20, _reply(QUESTION)]) as where:
+        assert await exchange(QUESTION, where, 0) == _reply(QUESTION)
 
 
 async def test_a_truncated_reply_is_fetched_over_tcp() -> None:
