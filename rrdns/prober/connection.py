@@ -175,7 +175,8 @@ class Link:
     def _connected(self, sock: socket.socket) -> None:
         self._stop_writing()
         if error := sock.getsockopt(socket.SOL_SOCKET, socket.SO_ERROR):
-            raise refusal(sock, error, (self._target.probed, self._target.settings.port))
+            peer = self._target.probed, self._target.settings.port
+            raise refusal(sock, error, peer, self._bind)
         if ":" in self._target.probed:
             keep_errors(sock, keep=False)
         self._on_connected()

@@ -3,10 +3,10 @@
 import json
 import sys
 
+import pytest
 from support.machines.netns import Namespace, namespace
-from support.machines.programs import require_program
+from support.machines.programs import require_program, without_root_privileges
 from support.machines.segment import segment
-from support.servers.serving import run
 from support.waiting import wait_until
 
 HELD_BACK, SILENT, REFUSED = "10.25.0.1", "10.25.0.2", "10.25.0.3"
@@ -18,7 +18,7 @@ from dataclasses import replace
 from rrdns.prober.probe import probe
 from rrdns.model.targets import ProbeSettings, Target
 
-settings = ProbeSettings(connect_timeout_seconds=1.5)
+settings = ProbeSettings(**{"connect_timeout_seconds": 1.5} | json.load(sys.stdin))
 hasty = replace(settings, connect_timeout_seconds=0.2)
 
 async def main():
@@ -35,10 +35,9 @@ TIMEOUT = ["timeout", None, False]
 UNREACHABLE = ["unreachable", None, False]
 
 
-def probed(inside: Namespace, *addresses: str) -> object:
-    done = run(inside.command(sys.executable, "-c", PROBES, *addresses))
-    assert done.returncode == 0, done.stderr
-    return json.loads(done.stdout)
+def probed(inside: Namespace, *addresses: str, prefix=(), **settings) -> object:
+    command = *prefix, sys.executable, "-c", PROBES, *addresses
+    return json.loads(inside.run(*command, stdin=json.dumps(settings)))
 
 
 def test_a_local_firewall_drop_is_a_local_error() -> None:
@@ -90,3 +89,39 @@ add rule inet outgoing output ip6 daddr fd27::4 reject with icmpv6 addr-unreacha
     of_a_family = [UNREACHABLE, REFUSED_HERE, REFUSED_HERE]
     # No host has the last address. The kernel is set to ask for it far beyond the check's timeout.
     assert results == [*of_a_family, *of_a_family, TIMEOUT]
+
+
+@pytest.mark.parametrize("has_capabilities", [True, False])
+def test_the_firewall_is_tested_from_the_checks_source_address(has_capabilities):
+    require_program("nft")
+    wires = {
+        "server": ["10.28.0.1/24", "10.28.0.100/24", "fd28::1/64", "fd28::100/64"],
+        "node": ["10.28.0.2/24", "10.28.0.3/24", "fd28::2/64", "fd28::3/64"],
+    }
+    with segment(wires) as machines:
+        # Only the source address may reach the first node, and only it may not reach the second.
+        machines["server"].run(
+            *("nft", "-f", "-"),
+            stdin="""\
+table inet outgoing {
+  chain output {
+    type filter hook output priority 0
+    tcp dport 25 ip daddr 10.28.0.2 ip saddr != 10.28.0.100 reject
+    tcp dport 25 ip6 daddr fd28::2 ip6 saddr != fd28::100 reject
+    tcp dport 25 ip daddr 10.28.0.3 ip saddr 10.28.0.100 reject with icmp host-unreachable
+    tcp dport 25 ip6 daddr fd28::3 ip6 saddr fd28::100 reject with icmpv6 addr-unreachable
+  }
+}
+""",
+        )
+        # A deprecated address is not chosen as the default source.
+        machines["server"].ip("address change fd28::100/64 dev wire nodad preferred_lft 0")
+        results = probed(
+            machines["server"],
+            *("10.28.0.2", "fd28::2", "10.28.0.3", "fd28::3"),
+            prefix=() if has_capabilities else without_root_privileges(),
+            source_ipv4="10.28.0.100",
+            source_ipv6="fd28::100",
+            connect_timeout_seconds=60,
+        )
+    assert results == [UNREACHABLE, UNREACHABLE, REFUSED_HERE, REFUSED_HERE]

@@ -4,10 +4,11 @@ import errno
 import socket
 import struct
 import sys
+from unittest.mock import Mock
 
 import pytest
 
-from rrdns.prober.local_firewall import is_held_back, refusal
+from rrdns.prober.local_firewall import _is_refused_here, is_held_back, refusal
 
 NOT_FOR_TCP = ("255.255.255.255", 25)
 
@@ -85,5 +86,28 @@ def test_local_and_remote_refusals_are_distinguished(
     with Socket(
         socket.AF_INET6 if kernel_data and len(kernel_data) > 40 else socket.AF_INET
     ) as sock:
-        error = refusal(sock, errno.EACCES, NOT_FOR_TCP)
+        error = refusal(sock, errno.EACCES, NOT_FOR_TCP, lambda _: None)
     assert error.errno == number
+
+
+@pytest.mark.parametrize(
+    ("filter_error", "drops", "icmp_errors", "is_local"),
+    [
+        (None, 1, [], True),
+        (PermissionError, 0, [(0, 0, icmp_error_from("127.0.0.1", 3, 1))], True),
+        (PermissionError, 0, [], False),
+        # Without the filter, a dropped packet need not have come from this machine.
+        (PermissionError, 1, [], False),
+    ],
+)
+def test_only_detecting_a_reset_needs_the_filter(
+    monkeypatch, filter_error, drops, icmp_errors, is_local
+):
+    class Socket(socket.socket):
+        setsockopt = Mock(side_effect=filter_error)
+        connect_ex = Mock()
+        getsockopt = Mock(return_value=struct.pack("=32xI", drops))
+        recvmsg = Mock(return_value=(b"", icmp_errors, 0, None))
+
+    monkeypatch.setattr(socket, "socket", Socket)
+    assert _is_refused_here(NOT_FOR_TCP, lambda _: None) is is_local
