@@ -5,6 +5,7 @@ import json
 import sys
 
 import click
+import pytest
 
 from rrdns.cli import terminal
 
@@ -24,7 +25,26 @@ def test_the_streams_escape_all_but_tabs_and_line_feeds(monkeypatch):
     screen = protected_stdout(monkeypatch)
     click.echo(f"{HOSTILE}\tbücher", color=True)
     assert screen.getvalue() == f"{ESCAPED}\tbücher\n"
-    assert terminal.for_colours(sys.stdout) is screen
+
+
+def test_the_stream_for_colours_does_not_escape(monkeypatch):
+    screen = protected_stdout(monkeypatch)
+    terminal.for_colours(sys.stdout).write(HOSTILE)
+    assert screen.getvalue() == HOSTILE
+
+
+def test_empty_writes_do_not_reach_the_terminal(monkeypatch):
+    screen, written = protected_stdout(monkeypatch), []
+    monkeypatch.setattr(screen, "write", written.append)
+    for stream in (sys.stdout, terminal.for_colours(sys.stdout)):
+        assert (stream.write(""), stream.write("text")) == (0, 4)
+    assert written == ["text", "text"]
+
+
+def test_empty_bytes_are_refused_so_that_click_sees_a_text_stream(monkeypatch):
+    protected_stdout(monkeypatch)
+    with pytest.raises(TypeError):
+        sys.stdout.write(b"")
 
 
 def test_json_keeps_its_meaning(monkeypatch):
