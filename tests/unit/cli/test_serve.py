@@ -1,9 +1,11 @@
 """Tests that `rrdns serve` loads the usable part of a configuration that has errors."""
 
 import logging
+import sys
 from pathlib import Path
 
 import pytest
+from support.servers.serving import run
 from support.worlds.configurations import OF_FILES
 
 from rrdns.cli import serve
@@ -44,3 +46,34 @@ def test_zone_files_have_the_same_names_as_at_a_reload(
     monkeypatch.chdir(config_path.parent)
     loaded = serve._load(config_path.name, strict=False)
     assert loaded.cache.files.keys() == {str(zone)}
+
+
+ON_MACOS = """
+import asyncio, ctypes, os, socket, sys
+from rrdns.__main__ import main
+
+sys.platform = "darwin"
+del os.sched_getaffinity, socket.SOCK_CLOEXEC, socket.SOCK_NONBLOCK
+main()
+"""
+
+
+@pytest.mark.parametrize("command", ["serve", "demo"])
+def test_on_macos_one_line_says_that_the_server_needs_linux(config_path, command):
+    done = run([sys.executable, "-c", ON_MACOS, "-c", str(config_path), command])
+    (line,) = done.stderr.splitlines()
+    assert "the server needs Linux" in line
+    assert (done.returncode, done.stdout) == (1, "")
+
+
+def test_on_macos_the_configuration_can_be_checked(config_path):
+    done = run([sys.executable, "-c", ON_MACOS, "-c", str(config_path), "check-config"])
+    assert done.returncode == 0, done.stderr
+
+
+def test_other_systems_are_not_refused(rrdns, monkeypatch):
+    started = []
+    monkeypatch.setattr("rrdns.demo.runner.run", lambda *ports: started.append(ports))
+    monkeypatch.setattr(sys, "platform", "freebsd14")
+    assert rrdns("demo").exit_code == 0
+    assert started
