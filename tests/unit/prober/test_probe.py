@@ -1,12 +1,14 @@
 """Tests a probe's behaviour, with shortened timeouts; test_probe_zoo.py tests its results."""
 
 import asyncio
+import select
 import socket
 from dataclasses import replace
 
 import pytest
 from support.smtp.peers import PATIENT, outcome, peer, probe_peer, target
 from support.stages.clocks import in_idle_time
+from support.waiting import DEADLINE_SECONDS
 
 from rrdns.model.targets import Check, ProbeResult, Reason
 from rrdns.prober.probe import probe
@@ -90,6 +92,8 @@ async def test_a_peer_that_accepts_no_connection() -> None:
             for filler in fillers:
                 filler.setblocking(False)
                 filler.connect_ex(("127.0.0.1", port))
+            # In gVisor, a handshake on loopback can end after connect() has returned.
+            assert select.select([listener], [], [], DEADLINE_SECONDS)[0]
             result = await probe(target(port, replace(PATIENT, connect_timeout_seconds=0.3)))
         finally:
             for filler in fillers:
