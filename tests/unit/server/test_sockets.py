@@ -4,13 +4,14 @@ import select
 import socket
 import sys
 from collections.abc import Callable, Iterator
-from contextlib import closing
+from contextlib import closing, suppress
 
 import pytest
 from support.machines.gvisor import skip_in_gvisor
 from support.machines.netns import namespace
 from support.machines.ports import free_port
 from support.machines.programs import without_root_privileges
+from support.machines.segment import segment
 from support.servers.serving import run
 from support.waiting import DEADLINE_SECONDS, wait_until
 from support.wire.raw_udp import raw_socket, send_damaged
@@ -128,6 +129,58 @@ def test_a_held_socket_does_not_queue_damaged_datagrams(bind, address):
         pair.udp[0].sendto(bytes(60_000), held.getsockname())
         held.settimeout(DEADLINE_SECONDS)
         assert held.recv(65_535) == bytes(60_000)
+
+
+@both_loopbacks
+@pytest.mark.parametrize(
+    ("before_kib", "wmem_max_kib", "after_kib"),
+    [
+        (208, 4096, 512),
+        (208, 208, 416),
+        (512, 208, 512),
+        (208, 64, 208),
+        (8192, 4096, 8192),
+        pytest.param(208, None, 208, id="refused"),
+    ],
+)
+def test_a_held_send_buffer_grows_but_never_shrinks(
+    bind, monkeypatch, address, before_kib, wmem_max_kib, after_kib
+):
+    # A test cannot set net.core.wmem_max, which all network namespaces share.
+    class Socket(socket.socket):
+        send_bytes = 208 << 10
+
+        def setsockopt(self, level, option, value):
+            if (level, option) == (socket.SOL_SOCKET, socket.SO_SNDBUF):
+                if wmem_max_kib is None:
+                    raise PermissionError
+                self.send_bytes = 2 * min(value, wmem_max_kib << 10)
+
+        def getsockopt(self, *_):
+            return self.send_bytes
+
+    (pair,) = bind(Endpoint(address, 0))
+    monkeypatch.setattr(socket, "socket", Socket)
+    with Socket(pair.tcp.family, socket.SOCK_DGRAM) as held:
+        held.send_bytes = before_kib << 10
+        sockets.prepare_held(held, pair.tcp, pair.family, wildcard=False)
+        assert held.send_bytes == after_kib << 10
+
+
+def test_replies_that_wait_for_a_dead_neighbour_do_not_block_other_replies(bind):
+    (pair,) = bind(Endpoint("127.0.0.1", 0))
+    with (
+        segment({"server": ["10.30.0.1/24"]}) as machines,
+        machines["server"].open_socket(socket.AF_INET, socket.SOCK_DGRAM) as held,
+    ):
+        held.bind(("10.30.0.1", 53))
+        sockets.prepare_held(held, pair.tcp, pair.family, wildcard=False)
+        for _ in range(2000):
+            with suppress(BlockingIOError):
+                held.sendto(bytes(100), ("10.30.0.2", 53))
+        held.sendto(b"reply", held.getsockname())
+        held.settimeout(DEADLINE_SECONDS)
+        assert held.recv(100) == b"reply"
 
 
 DETACH_FILTERS = """
