@@ -125,3 +125,31 @@ table inet outgoing {
             connect_timeout_seconds=60,
         )
     assert results == [UNREACHABLE, UNREACHABLE, REFUSED_HERE, REFUSED_HERE]
+
+
+@pytest.mark.parametrize("has_capabilities", [True, False])
+def test_a_nearby_node_that_rejects_the_second_connection_is_down(has_capabilities):
+    require_program("nft")
+    wires = {"server": ["10.29.0.1/24", "fd29::1/64"], "node": ["10.29.0.2/24", "fd29::2/64"]}
+    with segment(wires) as machines:
+        # The first connection of each family gets a reset from the closed port.
+        machines["node"].run(
+            *("nft", "-f", "-"),
+            stdin="""\
+table inet incoming {
+  chain input {
+    type filter hook input priority 0
+    meta nfproto ipv4 tcp dport 25 limit rate 1/hour burst 1 packets accept
+    meta nfproto ipv6 tcp dport 25 limit rate 1/hour burst 1 packets accept
+    tcp dport 25 reject
+  }
+}
+""",
+        )
+        results = probed(
+            machines["server"],
+            *("10.29.0.2", "fd29::2"),
+            prefix=() if has_capabilities else without_root_privileges(),
+            connect_timeout_seconds=60,
+        )
+    assert results == [UNREACHABLE, UNREACHABLE]

@@ -96,6 +96,9 @@ def test_local_and_remote_refusals_are_distinguished(
         (None, 1, [], True),
         (PermissionError, 0, [(0, 0, icmp_error_from("127.0.0.1", 3, 1))], True),
         (PermissionError, 0, [], False),
+        # The firewall of a node in a local container also replies before connect() returns.
+        (PermissionError, 0, [(0, 0, icmp_error_from("192.0.2.1", 3, 3))], False),
+        (None, 0, [(0, 0, icmp_error_from("192.0.2.1", 3, 3))], False),
         # Without the filter, a dropped packet need not have come from this machine.
         (PermissionError, 1, [], False),
     ],
