@@ -13,7 +13,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import Final, NamedTuple
 
-from rrdns.model.targets import Check, ProbeResult, Reason
+from rrdns.model.targets import EMPTY_LINE, Check, ProbeResult, Reason
 from rrdns.smtp.refusals import is_rate_limit
 from rrdns.smtp.steps import COMMANDS, LEAVING, PHASES, TABLES, Step
 
@@ -124,7 +124,7 @@ class Dialogue:
             events.append(ReceivedLine(line))
             events += self._line(line)
         if len(buffer) > MAX_LINE_BYTES:
-            events += self._malformed(bytes(buffer), "a line is too long")
+            events += self._oversized(bytes(buffer), "a line is too long")
         if self._step is not before:
             events += self._next()
         return events
@@ -172,7 +172,7 @@ class Dialogue:
         if match is None:
             return self._malformed(line, "this is not an SMTP reply")
         if self._reply_bytes > MAX_REPLY_BYTES:
-            return self._malformed(line, "a reply is too long")
+            return self._oversized(line, "a reply is too long")
         code, dash, text = match.groups()
         # postscreen starts with "220-" before it decides, and may end that reply with 521 or 421.
         is_late_refusal = not self._greeted and self._code == b"220" and code[:1] in b"45"
@@ -226,13 +226,19 @@ class Dialogue:
             return [judged]
         return []
 
+    def _oversized(self, line: bytes, detail: str) -> list[Event]:
+        # The start of such a line looks valid, so quoting it does not show the cause.
+        if printable(line):
+            line = f"{detail}: ".encode() + line
+        return self._malformed(line, detail)
+
     def _malformed(self, line: bytes, detail: str) -> list[Event]:
         if self._step is Step.QUIT:
             return self._end()
         if self._step is Step.RSET:
             return self._leave(Step.QUIT)
         judged = DialogueResult(
-            ProbeResult(Reason.PROTOCOL, self.phase, None, printable(line)), detail
+            ProbeResult(Reason.PROTOCOL, self.phase, None, printable(line) or EMPTY_LINE), detail
         )
         # A peer that accepted STARTTLS may wait for a handshake and would read QUIT as one.
         if not self._greeted or self._step is Step.STARTTLS:

@@ -148,7 +148,7 @@ CASES = [
     Case(
         "empty line",
         (b"\r\n",),
-        ProbeResult(PROTOCOL, "banner", None, ""),
+        ProbeResult(PROTOCOL, "banner", None, "unexpected empty line"),
         (),
         "this is not an SMTP reply",
     ),
@@ -205,21 +205,21 @@ CASES = [
     Case(
         "endless line",
         (b"220 " + b"x" * MAX_LINE_BYTES,),
-        ProbeResult(PROTOCOL, "banner", None, "220 " + "x" * 196),
+        ProbeResult(PROTOCOL, "banner", None, "a line is too long: 220 " + "x" * 176),
         (),
         "a line is too long",
     ),
     Case(
         "long line",
         (b"220 " + b"x" * (MAX_LINE_BYTES - 3) + b"\r\n",),
-        ProbeResult(PROTOCOL, "banner", None, "220 " + "x" * 196),
+        ProbeResult(PROTOCOL, "banner", None, "a line is too long: 220 " + "x" * 176),
         (),
         "a line is too long",
     ),
     Case(
         "endless reply",
         (LINE * (MAX_REPLY_BYTES // len(LINE) + 1),),
-        ProbeResult(PROTOCOL, "banner", None, "220-" + "x" * 196),
+        ProbeResult(PROTOCOL, "banner", None, "a reply is too long: 220-" + "x" * 175),
         (),
         "a reply is too long",
     ),

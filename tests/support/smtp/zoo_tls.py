@@ -152,7 +152,7 @@ TLS_ANIMALS = [
     Animal("greets again inside", secured(context, HELLO, BYE),
            (Reason.PROTOCOL, "ehlo", 220, "mx"), STARTTLS),
     Animal("a huge reply inside", secured(context, b"250-" + b"x" * 96 + b"\r\n" * 2**14),
-           (Reason.PROTOCOL, "ehlo", None, ""), STARTTLS),
+           (Reason.PROTOCOL, "ehlo", None, "unexpected empty line"), STARTTLS),
     Animal("an endless reply inside, octet by octet", one_by_one,
            tls("ehlo", "the node sent too much data over TLS"), STARTTLS),
 ]  # fmt: skip
