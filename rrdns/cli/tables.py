@@ -34,6 +34,7 @@ PIPE_COLUMNS = 400
 SPARE_COLUMNS = ("FIRST", "SINCE", "LAST RESULT")
 # The minimum width of a table's last column, in characters.
 LAST_CHARACTERS = 12
+_SHARES_NOTE = "FIRST covers the last five minutes; for an idle host, the time since the start."
 _LEVELS = {Level.OK: "green", Level.WARNING: "yellow", Level.CRITICAL: "red"}
 COLOURS = {
     Tone.GOOD: "green",
@@ -82,10 +83,12 @@ def render(document: Status, now: float, height: int | None = None) -> Renderabl
             if each["level"] != "critical"
         ),
     ]
+    has_shares = any(any(host["leads"].values()) for host in document["hosts"])
+    notes = [Text(_SHARES_NOTE, no_wrap=height is not None)] if has_shares else []
     max_nodes = max_hosts = None
     if height is not None:
         # 8 lines go to table headers, blank lines, and the two "and N more" lines.
-        free_lines = height - 8 - len(head) - len(document["overrides"])
+        free_lines = height - 8 - len(head) - len(notes) - len(document["overrides"])
         if secondaries := document["secondaries"]:
             free_lines -= 2 + len(secondaries)
         max_hosts = max(2, min(len(document["hosts"]), free_lines // 3))
@@ -97,6 +100,7 @@ def render(document: Status, now: float, height: int | None = None) -> Renderabl
         *_nodes(document, now, max_nodes),
         Text(),
         *_hosts(document, max_hosts),
+        *notes,
         *_secondaries(document, now),
         *_peers(document),
     )

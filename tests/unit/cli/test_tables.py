@@ -108,6 +108,12 @@ def test_first_address_counts_cover_the_last_minutes() -> None:
     assert "192.0.2.11 (75 %), 192.0.2.21 (25 %)" in text
 
 
+def test_the_period_of_the_shares_is_named_if_there_are_any():
+    text = _text(nodes=[_node()], hosts=[_host()], width=80)
+    assert re.search("FIRST .* last five minutes.* since the start", text.splitlines()[-1])
+    assert "five minutes" not in _text(nodes=[_node()], hosts=[_host(leads={"192.0.2.11": 0})])
+
+
 def test_a_failing_node_says_in_which_phase() -> None:
     last = {
         "result": "timeout",
@@ -206,10 +212,10 @@ def test_a_screen_lists_unhealthy_nodes_first_and_counts_the_rest() -> None:
     Console(file=out, width=120).print(render(read_status(document), NOW, height=30))
     lines = out.getvalue().splitlines()
     at = next(i for i, line in enumerate(lines) if line.startswith("NODE")) + 1
-    names = [line.split()[0] for line in lines[at : at + 18]]
-    assert names == ["server4000", "server4500", *(f"server{i}" for i in range(15)), "and"]
-    assert "and 4983 more addresses, none of them with a problem" in out.getvalue()
-    assert "5000 addresses" in lines[-1]
+    names = [line.split()[0] for line in lines[at : at + 17]]
+    assert names == ["server4000", "server4500", *(f"server{i}" for i in range(14)), "and"]
+    assert "and 4984 more addresses, none of them with a problem" in out.getvalue()
+    assert "5000 addresses" in lines[-2]
     assert len(lines) <= 30
 
 
