@@ -1,6 +1,7 @@
 """Tests the control socket client: how it finds the server, and its message for each error."""
 
 import socket
+import tracemalloc
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
@@ -21,6 +22,22 @@ def test_the_socket_is_found_next_to_an_invalid_configuration(tmp_path: Path) ->
     assert client.find_server(str(path)).group is None
     with pytest.raises(UnreadableError, match="No such file"):
         client.find_server(str(tmp_path / "none"))
+
+
+def test_an_oversized_configuration_is_not_read_whole(config_path, stub):
+    stub.replies = {("GET", "/api/v1/targets"): (200, {"path": str(config_path)})}
+    size_bytes = 256 << 20
+    with config_path.open("a") as file:
+        file.write("#")
+        file.truncate(size_bytes)
+    tracemalloc.start()
+    try:
+        server = client.find_server(str(config_path))
+        _, peak_bytes = tracemalloc.get_traced_memory()
+    finally:
+        tracemalloc.stop()
+    assert server.socket == str(config_path.parent / "control.sock")
+    assert peak_bytes < size_bytes
 
 
 def test_bytes_that_are_not_text_reach_the_server() -> None:
