@@ -114,7 +114,7 @@ def test_every_metric_and_label_exists(title: str, expression: str) -> None:
         assert {label.strip() for label in labels.split(",")} <= valid_labels
 
 
-def test_the_dashboard_shows_every_error_metric() -> None:
+def test_the_dashboard_shows_every_metric_but_the_listed_exceptions() -> None:
     expressions = (target["expr"] for panel in PANELS for target in panel["targets"])
     shown = {metric for expression in expressions for metric, _ in SELECTED.findall(expression)}
     # Metrics that the dashboard omits, because they are fixed at start-up or duplicate another.

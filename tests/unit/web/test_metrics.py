@@ -11,43 +11,86 @@ from rrdns.web.metrics import FAMILIES
 from rrdns.web.view import View
 
 # The names and labels that dashboards and alerts of operators rely on.
-DESIGN = (
-    "`rrdns_build_info{version,executor}`, `rrdns_start_time_seconds`,"
-    " `rrdns_dns_requests_total{proto,family,type}`, `rrdns_dns_responses_total{proto,rcode}`,"
-    " `rrdns_dns_dropped_total{reason}`, `rrdns_dns_truncated_total`,"
-    " `rrdns_dns_table_misses_total`, `rrdns_host_leads_total{host,address}`,"
-    " `rrdns_rate_limited_total{action}`, `rrdns_tcp_connections`, `rrdns_node_healthy{target}`,"
-    " `rrdns_node_in_rotation{target}`, `rrdns_node_balancer{target}`,"
-    " `rrdns_node_override{target,state}`,"
-    " `rrdns_node_unchecked{target}`, `rrdns_host_failopen{host,family}`,"
-    " `rrdns_host_degraded{host,family}`,"
-    " `rrdns_probe_success{target}`, `rrdns_probe_duration_seconds{target,phase}`,"
-    " `rrdns_probe_failures_total{target,reason}`, `rrdns_probe_age_seconds{target}`,"
-    " `rrdns_probe_ssl_earliest_cert_expiry{target}`, `rrdns_checks_blind`,"
-    " `rrdns_probes_void_total`, `rrdns_domains`,"
-    " `rrdns_table_generation`, `rrdns_table_publish_seconds`,"
-    " `rrdns_config_last_reload_successful`,"
-    " `rrdns_config_last_reload_success_timestamp_seconds`, `rrdns_config_info{sha256}`"
-)
-# The name prefixes of the metrics that are not in the original list, DESIGN.
-LATER = (
-    "rrdns_answers_", "rrdns_other_server_", "rrdns_certificate_", "rrdns_check_",
-    "rrdns_node_full",
-    "rrdns_audit_", "rrdns_cluster_", "rrdns_config_stale", "rrdns_dnssec_", "rrdns_notifies_",
-    "rrdns_probe_ssl_cert_", "rrdns_secondary_", "rrdns_source_", "rrdns_tlsa_",
-    "rrdns_state_file_", "rrdns_transfers_", "rrdns_whole_zones", "rrdns_node_flapping",
-    "rrdns_node_held_out", "rrdns_dns_outside_", "rrdns_host_drained", "rrdns_server_problems",
-)  # fmt: skip
+STABLE = """
+rrdns_build_info{version,executor}
+rrdns_start_time_seconds
+rrdns_server_problems{kind}
+rrdns_dns_requests_total{proto,family,type}
+rrdns_dns_responses_total{proto,rcode}
+rrdns_dns_outside_responses_total
+rrdns_dns_dropped_total{reason}
+rrdns_dns_truncated_total
+rrdns_dns_table_misses_total
+rrdns_host_leads_total{host,address}
+rrdns_rate_limited_total{action}
+rrdns_tcp_connections
+rrdns_node_healthy{node,role,address,port}
+rrdns_node_in_rotation{node,role,address,port}
+rrdns_node_balancer{node,role,address,port}
+rrdns_node_override{node,role,address,port,state}
+rrdns_node_unchecked{node,role,address,port}
+rrdns_node_flapping{node,role,address,port}
+rrdns_node_held_out{node,role,address,port}
+rrdns_host_failopen{host,family}
+rrdns_host_degraded{host,family}
+rrdns_host_drained{host,family}
+rrdns_probe_success{node,role,address,port}
+rrdns_probe_duration_seconds{node,role,address,port,phase}
+rrdns_probe_failures_total{node,role,address,port,reason}
+rrdns_probe_age_seconds{node,role,address,port}
+rrdns_check_success{node,role,address,port,check}
+rrdns_check_failed{node,role,address,port,check,reason}
+rrdns_check_warning{node,role,address,port,check,warning}
+rrdns_node_full{node,role,address,port}
+rrdns_probe_ssl_earliest_cert_expiry{node,role,address,port}
+rrdns_probe_ssl_cert_lifetime_seconds{node,role,address,port}
+rrdns_probe_ssl_cert_info{node,role,address,port,version,names}
+rrdns_certificate_invalid{node,role,address,port,host}
+rrdns_checks_blind
+rrdns_probes_void_total
+rrdns_domains
+rrdns_table_generation
+rrdns_table_publish_seconds
+rrdns_config_last_reload_successful
+rrdns_config_last_reload_success_timestamp_seconds
+rrdns_config_stale
+rrdns_config_info{sha256}
+rrdns_answers_info{digest}
+rrdns_transfers_total{kind,result}
+rrdns_source_domains{source}
+rrdns_source_age_seconds{source}
+rrdns_source_held_back{source}
+rrdns_source_failures_total{source,reason}
+rrdns_whole_zones{source,state}
+rrdns_state_file_problem{file,problem}
+rrdns_dnssec_signature_expiry_timestamp_seconds{zone}
+rrdns_dnssec_parent_ds{zone,state}
+rrdns_dnssec_signatures_total
+rrdns_dnssec_pending{profile}
+rrdns_dnssec_failures_total
+rrdns_tlsa_state{node,role,address,port,host,state}
+rrdns_tlsa_unused{host}
+rrdns_cluster_connected
+rrdns_cluster_members
+rrdns_cluster_votes{node,role,address,port,vote}
+rrdns_cluster_disagreement{node,role,address,port}
+rrdns_notifies_total{secondary,result}
+rrdns_secondary_behind{secondary}
+rrdns_audit_domains{code}
+rrdns_audit_completed_timestamp_seconds
+rrdns_other_server_state{server,state}
+rrdns_other_server_difference{server,about}
+"""
 SERVER1 = 'node="server1",port="25",role="primary"'
 
 
-def test_the_families_are_the_designs_in_its_order() -> None:
-    wanted = []
-    for name, labels in re.findall(r"`(\w+)(?:{([^}]*)})?`", DESIGN):
-        expanded = labels.replace("target", "node,role,address,port")
-        wanted.append((name, tuple(expanded.split(",")) if labels else ()))
-    families = [family for family in FAMILIES if not family.name.startswith(LATER)]
-    assert [(family.name, family.labels) for family in families] == wanted
+def test_names_and_labels_are_stable() -> None:
+    found = [f"{each.name}{{{','.join(each.labels)}}}".removesuffix("{}") for each in FAMILIES]
+    assert found == STABLE.split()
+
+
+def test_the_help_of_the_query_counter_says_what_it_counts():
+    assert "# HELP rrdns_dns_requests_total DNS queries answered.\n" in page(make_view())
 
 
 @pytest.mark.parametrize("view", [make_view(), cluster()], ids=["empty", "cluster"])
