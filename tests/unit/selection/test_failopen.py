@@ -48,6 +48,7 @@ def selected(v4, v6="", need=1, drained="", **options):
         ("c r c", "", ("123", "")),
         ("x c", "", ("12", "")),
         ("s c c", "", ("123", "")),
+        ("s c", "", ("1", "")),
         ("s s c", "", ("12", "")),
         # Any of these failures may be the checks' own.
         ("r r r", "", ("123", "")),
