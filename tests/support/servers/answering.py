@@ -2,7 +2,7 @@
 
 import asyncio
 from collections.abc import AsyncIterator
-from contextlib import asynccontextmanager
+from contextlib import asynccontextmanager, closing, suppress
 from itertools import count
 
 from rrdns.dns.options import Asker, Transport
@@ -10,6 +10,7 @@ from rrdns.dns.responder import respond
 from rrdns.model.endpoints import Endpoint
 from rrdns.model.snapshot import Snapshot
 from support.machines.ports import free_port
+from support.wire.accepting import accepting, stop_listening
 
 
 class Answering(asyncio.DatagramProtocol):
@@ -36,17 +37,18 @@ class Answering(asyncio.DatagramProtocol):
         self._transport.sendto(self.answer(data, Transport.UDP), addr)
 
     async def serve(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        size = int.from_bytes(await reader.readexactly(2), "big")
-        reply = self.answer(await reader.readexactly(size), Transport.TCP)
-        writer.write(len(reply).to_bytes(2, "big") + reply)
-        writer.close()
+        with closing(writer), suppress(ConnectionError, EOFError):
+            size = int.from_bytes(await reader.readexactly(2), "big")
+            reply = self.answer(await reader.readexactly(size), Transport.TCP)
+            writer.write(len(reply).to_bytes(2, "big") + reply)
 
 
 @asynccontextmanager
 async def answering(snapshot: Snapshot, address: str = "127.53.1.1") -> AsyncIterator[Answering]:
     """Listen over UDP and TCP on one free port while the block runs."""
     responder = Answering(snapshot)
-    async with await asyncio.start_server(responder.serve, address, free_port(address)) as server:
+    accept = accepting(responder.serve)
+    async with await asyncio.start_server(accept, address, free_port(address)) as server:
         responder.endpoint = Endpoint(*server.sockets[0].getsockname())
         loop = asyncio.get_running_loop()
         transport, _ = await loop.create_datagram_endpoint(
@@ -56,3 +58,4 @@ async def answering(snapshot: Snapshot, address: str = "127.53.1.1") -> AsyncIte
             yield responder
         finally:
             transport.close()
+            await stop_listening(server)

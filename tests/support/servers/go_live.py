@@ -11,7 +11,7 @@ import re
 import socket
 import time
 from collections.abc import AsyncIterator, Callable, Sequence
-from contextlib import AsyncExitStack, ExitStack, asynccontextmanager, suppress
+from contextlib import AsyncExitStack, ExitStack, asynccontextmanager, closing, suppress
 from http.client import HTTPException
 from itertools import count, product
 from pathlib import Path
@@ -238,9 +238,8 @@ class Installation:
 
     async def _session(self, address: str, connection: socket.socket) -> None:
         reader, writer = await asyncio.open_connection(sock=connection)
-        with suppress(OSError, EOFError):
+        with closing(writer), suppress(OSError, EOFError):
             await self.nodes[address](reader, writer)
-        writer.close()
         with suppress(OSError):
             await writer.wait_closed()
 

@@ -10,6 +10,7 @@ from dataclasses import replace
 from rrdns.model.targets import ProbeResult, ProbeSettings, Reason, Target
 from rrdns.prober.probe import TranscriptLine, probe
 from support.waiting import DEADLINE_SECONDS, join
+from support.wire.accepting import accepting
 
 PATIENT = ProbeSettings(
     connect_timeout_seconds=30, banner_timeout_seconds=30, command_timeout_seconds=30
@@ -33,7 +34,7 @@ async def peer(handler: Handler, address: str = "127.0.0.1") -> AsyncIterator[in
             done.set()
 
     done = asyncio.Event()
-    server = await asyncio.start_server(serve, address, 0)
+    server = await asyncio.start_server(accepting(serve), address, 0)
     async with server:
         yield server.sockets[0].getsockname()[1]
         async with asyncio.timeout(DEADLINE_SECONDS):

@@ -13,6 +13,7 @@ from rrdns.dns.tsig import Chain, check
 from rrdns.features.primaries.model import Primary
 from rrdns.features.secondaries.model import TsigKey
 from rrdns.model.names import from_text
+from support.wire.accepting import accepting, stop_listening
 
 KEY = TsigKey(from_text("panel"), "hmac-sha256", b"0123456789abcdef")
 
@@ -101,9 +102,9 @@ def signed(
 async def scripted(answers: Answers) -> AsyncIterator[Scripted]:
     """Run a primary on loopback."""
     primary = Scripted(answers)
-    server = await asyncio.start_server(primary.talk, "127.0.0.1", 0)
+    server = await asyncio.start_server(accepting(primary.talk), "127.0.0.1", 0)
     primary.port = server.sockets[0].getsockname()[1]
     try:
         yield primary
     finally:
-        server.close()
+        await stop_listening(server)

@@ -6,6 +6,7 @@ from contextlib import asynccontextmanager
 
 import pytest
 from support.stages.clocks import in_idle_time
+from support.wire.accepting import stop_listening
 
 from rrdns.model.targets import AgentSettings, Caution, ProbeSettings, Reason, Target
 from rrdns.prober.agent_check import check_agent, parse_reply
@@ -67,9 +68,12 @@ async def agent(reply, *, closes=True, clients=None):
             writer.close()
 
     async with await asyncio.start_server(serve, "127.0.0.1", 0) as server:
-        yield server.sockets[0].getsockname()[1]
-        for writer in writers:
-            writer.close()
+        try:
+            yield server.sockets[0].getsockname()[1]
+        finally:
+            await stop_listening(server)
+            for writer in writers:
+                writer.close()
 
 
 @pytest.mark.parametrize(("reply", "closes"), [(b"down # full\n", False), (b"down # full", True)])

@@ -6,6 +6,7 @@ import socket
 import dns.message
 import dns.rrset
 from support.machines.ports import free_port
+from support.wire.accepting import accepting
 
 from rrdns.dns.client.direct import query_server
 from rrdns.dns.client.replies import records
@@ -42,7 +43,9 @@ async def test_it_queries_over_udp_and_tcp() -> None:
         question, client = await asyncio.get_running_loop().sock_recvfrom(connection, 4096)
         connection.sendto(_answer(question), client)
 
-    async with await asyncio.start_server(serve, "127.53.0.2", free_port("127.53.0.2")) as server:
+    async with await asyncio.start_server(
+        accepting(serve), "127.53.0.2", free_port("127.53.0.2")
+    ) as server:
         where = Endpoint(*server.sockets[0].getsockname())
         with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as datagrams:
             datagrams.setblocking(False)

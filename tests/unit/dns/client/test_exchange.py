@@ -12,6 +12,7 @@ import dns.rcode
 import pytest
 from support.machines.ports import free_port
 from support.waiting import DEADLINE_SECONDS
+from support.wire.accepting import accepting
 from support.wire.raw_udp import raw_socket, send_damaged
 
 from rrdns.dns.client.exchange import (
@@ -142,7 +143,9 @@ async def test_a_truncated_reply_is_fetched_over_tcp() -> None:
         writer.write(len(reply).to_bytes(2, "big") + reply)
         writer.close()
 
-    async with await asyncio.start_server(serve, "127.53.0.1", free_port("127.53.0.1")) as server:
+    async with await asyncio.start_server(
+        accepting(serve), "127.53.0.1", free_port("127.53.0.1")
+    ) as server:
         where = Endpoint(*server.sockets[0].getsockname())
         with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as datagrams:
             datagrams.setblocking(False)

@@ -5,6 +5,7 @@ import os
 import ssl
 
 import pytest
+from support.wire.accepting import accepting
 
 from rrdns.features.domain_sources.fetcher import FetchError
 from rrdns.features.domain_sources.http_client import as_written, proxy_for, tls_context
@@ -75,7 +76,7 @@ def fetch_through_proxy(monkeypatch, url, response):
         writer.close()
 
     async def fetch():
-        async with await asyncio.start_server(answer, "127.0.0.1", 0) as proxy:
+        async with await asyncio.start_server(accepting(answer), "127.0.0.1", 0) as proxy:
             port = proxy.sockets[0].getsockname()[1]
             monkeypatch.setenv("all_proxy", f"http://user:secret@127.0.0.1:{port}")
             return await WebFetcher(WebPage(url=url)).fetch()

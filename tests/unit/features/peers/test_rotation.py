@@ -25,7 +25,7 @@ HOST = Question(Kind.HOST, from_text("mx1.example.com"), A)
 @pytest.fixture(autouse=True)
 def pipelining(monkeypatch: pytest.MonkeyPatch) -> None:
     async def serve(self: Answering, reader, writer) -> None:
-        with closing(writer), suppress(EOFError):
+        with closing(writer), suppress(ConnectionError, EOFError):
             while True:
                 query = await reader.readexactly(int.from_bytes(await reader.readexactly(2)))
                 reply = self.answer(query, Transport.TCP)
