@@ -2,9 +2,11 @@
 #
 # Change every line that is marked with CHANGE. Then check the file:
 #   rrdns check-config -c rrdns.yaml
-# docs/configuration.md explains all settings. The other example files show other setups.
+# docs/mx-zone.md has the steps to production, and docs/configuration.md explains all settings.
+# The other example files show other setups.
 
 # The mail filter nodes. Each has a primary address for mx1, and a secondary address for mx2 to mx4.
+# With one address for each node, delete `secondary`, and give all hosts `role: primary`.
 # To add a node, add a line here.
 nodes:
   server1: {primary: 192.0.2.11, secondary: 192.0.2.12}   # CHANGE
@@ -32,6 +34,15 @@ zones:
       "":                                      # the zone's own mail goes through the nodes too
         - {type: MX, values: [10 mx1, 20 mx2, 30 mx3, 40 mx4]}   # CHANGE, if it goes elsewhere
       # www: {type: A, values: [192.0.2.80]}
+      # The sender's and the recipient's domain of test messages (docs/filter-nodes.md):
+      # monitor: [{type: MX, values: [10 ns1, 20 ns2]}, {type: TXT, values: ["v=spf1 mx -all"]}]
+      # check: {type: MX, values: [10 ns1, 20 ns2]}
+
+# The addresses of all name servers. With the shared secret, a drain reaches all of them.
+# peers: {servers: [198.51.100.53, 203.0.113.53], secret_file: peers.key}   # CHANGE
+
+# Alert if the parent zone no longer delegates the zone to these name servers.
+# monitor_delegation: true
 
 # The records that all filtered domains share.
 profiles:
