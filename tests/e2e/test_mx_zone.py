@@ -5,13 +5,25 @@ Every name resolves after every step, and no step causes a page.
 
 import asyncio
 import json
+import re
 import shutil
 import time
 
 import pytest
+import yaml
 from support.machines.programs import require_program
-from support.servers.go_live import RESOLVER, SERVERS, block, list_lengths
-from support.servers.mx_zone import LIVE_ZONE, PAGE, TO_PROVIDER, customer, delegation, mx_zone
+from support.servers.go_live import RESOLVER, SERVERS, list_lengths, next_steps
+from support.servers.mx_zone import (
+    CUSTOMERS,
+    LIVE_ZONE,
+    PAGE,
+    PREPARED_ZONE,
+    TO_PROVIDER,
+    customer,
+    delegation,
+    mx_zone,
+    uncomment,
+)
 from support.servers.signed_root import sign
 from support.servers.small_internet import HOSTER
 from support.waiting import until
@@ -61,6 +73,12 @@ async def findings(site):
     words = ("doctor", "--json", "--resolver", RESOLVER)
     report = json.loads(await site.servers[0].run(*words, exit_code=1))
     return {each["code"] for each in report["findings"]}
+
+
+def expected_findings(case):
+    """Return the findings that the page expects before the switch."""
+    sentence = re.search(rf"Run `rrdns doctor`.*?{case}([^.]*)", PAGE)[1]
+    return set(re.findall(r"`([\w-]+)`", sentence))
 
 
 async def enable_dnssec(server):
@@ -157,25 +175,28 @@ async def assert_fails_over(zone, *others):
     await site.servers[0].run("doctor")
     assert (site.pages, site.critical, site.unhealthy) == ([], set(), set())
 
-    await site.switch_off("192.0.2.11")
+    await site.switch_off("192.0.2.11", "192.0.2.12")
     await site.until_returned(*others)
     await asyncio.to_thread(site.resolver.flush)
-    left = {site.addresses(node)[0] for node in others}
     for host in HOSTS:
+        role = site.servers[0].config["zones"]["example.com"]["hosts"][host.split(".")[0]]["role"]
+        left = {site.addresses(node, role)[0] for node in others}
         assert await asyncio.to_thread(site.resolver.addresses, host, "A") == left
         for address in SERVERS.values():
             reply = await asyncio.to_thread(zone.dig(address), host, "A")
             assert {(ttl, value) for _, ttl, _, value in reply.answers} == {
                 (60, one) for one in left
             }
-    for server in site.servers:
-        page = server.inside.run(require_program("curl"), "-s", "http://127.0.0.1:9353/metrics")
+    for address in SERVERS.values():
+        page = site.spare.inside.run(
+            require_program("curl"), "-s", f"http://{address}:9353/metrics"
+        )
         samples = samples_of("rrdns_node_in_rotation", page)
-        assert [each.labels["node"] for each in samples if not each.value] == ["filter1"]
+        assert {each.labels["node"] for each in samples if not each.value} == {"filter1"}
 
 
 def test_the_page_has_the_steps_that_these_tests_follow():
-    assert list_lengths(PAGE) == [3, 3, 5, 3, 3, 3, 5, 6, 7]
+    assert list_lengths(PAGE) == [2, 3, 3, 3, 4, 4, 3, 7]
 
 
 @pytest.mark.parametrize("dnssec", ["unsigned", "old key", "new key"])
@@ -187,7 +208,7 @@ async def test_a_live_zone_moves_to_rrdns_and_back(tmp_path, dnssec):
     async with mx_zone(tmp_path, hosted, TO_PROVIDER + ds) as zone:
         site = zone.site
         first = site.servers[0]
-        # Steps 1 to 3. Like most providers' exports, this one has no signatures.
+        # Steps 1 to 5. Like most providers' exports, this one has no signatures.
         assert "remove the DS record and wait for its TTL" in zone.import_zone(LIVE_ZONE)
         await zone.start()
         await assert_resolves(site, is_secure=bool(ds))
@@ -209,7 +230,7 @@ async def test_a_live_zone_moves_to_rrdns_and_back(tmp_path, dnssec):
             await zone.register(TO_PROVIDER)
             await assert_resolves(site, is_secure=False)
 
-        # Steps 4 and 5.
+        # Step 6.
         assert await findings(site) == {"ns-foreign", "ns-missing"}
         if dnssec == "old key":
             await recover_from_rollover(zone, zsk)
@@ -253,34 +274,64 @@ async def test_the_way_back_to_a_provider_that_does_not_sign_and_a_second_attemp
         await assert_resolves(site, is_secure=False)
 
 
+async def switch_and_drain(zone):
+    """Follow step 6 from the change at the registrar."""
+    site = zone.site
+    await zone.register(delegation())
+    await asyncio.to_thread(site.resolver.flush)
+    await site.until(lambda status: status["delegation"]["state"] == "ok", "the delegation")
+    assert await findings(site) == {"no-notification"}
+    drain, undrain = re.findall(r"(?m)^rrdns (node .*)", PAGE)
+    await site.servers[0].run(*drain.split())
+    await site.until_returned("filter2", "filter3")
+    await site.servers[0].run(*undrain.split())
+
+
+async def take_next_steps(zone, names):
+    """Add test messages, notifications and a customer's domain."""
+    site = zone.site
+    zone.configure(uncomment(zone.text, "monitor", "check"))
+    for server in site.servers:
+        await server.reload()
+    await assert_resolves(site, is_secure=False, names=names)
+    # This network has no notification relay, so only the tests' own channel remains.
+    settings = CUSTOMERS | yaml.safe_load(zone.text) | next_steps() | {"alerts": {}}
+    zone.configure(yaml.safe_dump(settings))
+    for server in site.servers:
+        server.path.write_text(json.dumps(server.config))
+        assert "eicar" in (await server.run("probe", "192.0.2.11")).lower()
+    for server in site.servers:
+        await server.reload()
+    await assert_resolves(site, is_secure=False, names=names)
+    for server in site.servers:
+        await server.run("alerts", "--test")
+        assert len(server.pages) == 1
+        (server.root / "pages").write_text("")
+    await zone.register_customers(customer("customer.test"))
+    await assert_serves_customer(site)
+
+
+async def test_a_live_zone_goes_live_with_the_default_checks(tmp_path):
+    async with mx_zone(tmp_path, PREPARED_ZONE, TO_PROVIDER) as zone:
+        zone.import_zone(PREPARED_ZONE, with_next_steps=False)
+        await zone.start()
+        assert await findings(zone.site) == expected_findings("For a live zone")
+        await switch_and_drain(zone)
+        await take_next_steps(zone, LIVE_NAMES)
+        await assert_fails_over(zone, "filter2", "filter3")
+
+
 async def test_a_new_domain_goes_live(tmp_path):
     async with mx_zone(tmp_path, LIVE_ZONE, registered="") as zone:
         site = zone.site
-        zone.import_zone(block(PAGE, "text"))
-        later = [
-            {key: server.config.pop(key) for key in ("alerts", "health")} for server in site.servers
-        ]
+        zone.copy_example()
         await zone.start()
         await site.until(
             lambda status: len(status["delegation"]["unresolved"]) == len(HOSTS), "unresolved names"
         )
         assert "Mail does not flow" in await site.servers[0].run("status", "--check", exit_code=2)
-        await zone.register(delegation())
-        await asyncio.to_thread(site.resolver.flush)
-        await site.until(lambda status: status["delegation"]["state"] == "ok", "the delegation")
+        assert await findings(site) == expected_findings("For a new domain")
+        await switch_and_drain(zone)
         site.critical.clear()
-        for server, settings in zip(site.servers, later, strict=True):
-            # This network has no notification relay.
-            server.config |= settings | {"alerts": {"command": settings["alerts"]["command"]}}
-            server.path.write_text(json.dumps(server.config))
-            assert "eicar" in (await server.run("probe", "192.0.2.11")).lower()
-        for server in site.servers:
-            await server.reload()
-        await assert_resolves(site, is_secure=False, names=NEW_NAMES)
-        for server in site.servers:
-            await server.run("alerts", "--test")
-            assert len(server.pages) == 1
-            (server.root / "pages").write_text("")
-        await zone.register_customers(customer("customer.test"))
-        await assert_serves_customer(site)
-        await assert_fails_over(zone, "filter2")
+        await take_next_steps(zone, NEW_NAMES)
+        await assert_fails_over(zone, "filter2", "filter3")

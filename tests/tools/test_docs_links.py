@@ -73,6 +73,11 @@ def test_the_runbooks_of_current_and_released_alert_rules() -> None:
     assert {link for link in links if _is_broken(link, DOCS / "metrics.md")} == set()
 
 
+@pytest.mark.parametrize("link", ["go-live.md#checklist", "mx-zone.md#a-signed-zone"])
+def test_the_links_that_released_programs_print(link):
+    assert not _is_broken(link, DOCS / "install.md")
+
+
 def test_the_pages_that_messages_and_examples_name() -> None:
     modules = [path.read_text() for path in ROOT.glob("rrdns/**/*.py")]
     # The parser joins a message's lines, which may split a link.

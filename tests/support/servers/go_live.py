@@ -36,10 +36,11 @@ from support.waiting import DEADLINE_SECONDS
 
 DOCS = Path(__file__).parents[3] / "docs"
 GO_LIVE = (DOCS / "go-live.md").read_text()
+RECIPE = (DOCS / "filter-nodes.md").read_text()
 SERVERS = {"ns1": "198.51.100.53", "ns2": "203.0.113.53"}
 # A machine for a third name server, which is not running.
 SPARE = {"ns3": "203.0.113.153"}
-NODE_ADDRESSES = [*(f"192.0.2.{last}" for last in (11, 21, 31, 32, 41)), "2001:db8::21"]
+NODE_ADDRESSES = [*(f"192.0.2.{last}" for last in (11, 12, 21, 22, 31, 32, 41)), "2001:db8::21"]
 RESOLVER = RESOLVERS["unbound"][0]
 TTL_SECONDS = 4
 
@@ -82,8 +83,15 @@ def list_lengths(page: str) -> list[int]:
     return [each.count("\n") for each in re.findall(r"(?:^\d\. .*\n)+", page, re.MULTILINE)]
 
 
+def next_steps() -> dict[str, Any]:
+    """Return the settings for test messages and notifications, from their pages."""
+    alerts = yaml.safe_load(block((DOCS / "alerts.md").read_text(), "yaml"))["alerts"]
+    health = yaml.safe_load(block(RECIPE, "yaml"))["health"]
+    return {"health": health, "alerts": {"apprise_file": alerts["apprise_file"]}}
+
+
 def _configuration(root: Path) -> dict[str, Any]:
-    config = yaml.safe_load(block(GO_LIVE, "yaml"))
+    config = yaml.safe_load(block(GO_LIVE, "yaml")) | next_steps()
     config["nodes"] |= yaml.safe_load(re.search(r"`(filter2: \[.*?)`", GO_LIVE)[1])
     config["delegated"]["hosts"] = {
         name: {"ttl": TTL_SECONDS} for name in config["delegated"]["hosts"]
@@ -94,11 +102,15 @@ def _configuration(root: Path) -> dict[str, Any]:
 def for_tests(config: dict[str, Any], root: Path) -> dict[str, Any]:
     """Give a configuration the paths below `root`, a record of its pages, and short intervals."""
     state = root / "var/lib/private/rrdns"
-    config["server"] = {"control": str(root / "control.sock"), "state_directory": str(state)}
-    config["alerts"]["command"] = ["/bin/sh", "-c", 'cat >> "$0"', str(root / "pages")]
+    config.setdefault("server", {})
+    config["server"] |= {"control": str(root / "control.sock"), "state_directory": str(state)}
+    if "alerts" in config:
+        config["alerts"]["command"] = ["/bin/sh", "-c", 'cat >> "$0"', str(root / "pages")]
+    assert config["monitor_delegation"]
     config["monitor_delegation"] = {"resolver": RESOLVER, "interval": "1s"}
-    config["health"] |= {"interval": "1s", "fast_interval": "200ms"}
-    config["health"]["transaction"]["interval"] = "2s"
+    config.setdefault("health", {}).update(interval="1s", fast_interval="200ms")
+    if "transaction" in config["health"]:
+        config["health"]["transaction"]["interval"] = "2s"
     return config
 
 
@@ -214,10 +226,10 @@ class Installation:
         for server in self.servers:
             await server.start()
 
-    def addresses(self, node: str) -> list[str]:
+    def addresses(self, node: str, role: str = "primary") -> list[str]:
         """Return the addresses that the first server's configuration has for a node."""
         own = self.servers[0].config["nodes"][node]
-        own = own["primary"] if isinstance(own, dict) else own
+        own = own.get(role, []) if isinstance(own, dict) else own
         return [own] if isinstance(own, str) else own
 
     def switch_on(self, *addresses: str) -> None:
@@ -294,7 +306,8 @@ class Installation:
 
     async def until_returned(self, *nodes: str) -> None:
         """Wait until both servers return the addresses of exactly these nodes, and settle."""
-        wanted = {address for node in nodes for address in self.addresses(node)}
+        places = product(nodes, ("primary", "secondary"))
+        wanted = {address for node, role in places for address in self.addresses(node, role)}
         await self.until(
             lambda status: {one for host in status["hosts"] for one in host["addresses"]} == wanted,
             f"only {nodes} in DNS",

@@ -11,7 +11,7 @@ from pathlib import Path
 
 import yaml
 
-from support.servers.go_live import DOCS, SERVERS, Installation, block, for_tests, unstarted
+from support.servers.go_live import DOCS, RECIPE, SERVERS, Installation, block, for_tests, unstarted
 from support.servers.nsd import replace_zone
 from support.servers.resolvers import Variant
 from support.servers.serving import rrdns
@@ -22,9 +22,8 @@ from support.wire.asking import Dig
 
 PAGE = (DOCS / "mx-zone.md").read_text()
 _README = yaml.safe_load(block((DOCS.parent / "README.md").read_text(), "yaml"))
-_RECIPE = block((DOCS / "filter-nodes.md").read_text(), "text")
-# The zone at the provider after step 1.
-LIVE_ZONE = f"""\
+CUSTOMERS = {key: _README[key] for key in ("profiles", "domains")}
+_ORIGINAL_ZONE = """\
 $TTL 3600
 @ SOA ns.hoster. dns.hoster. 2026010100 7200 900 1209600 60
 @ NS ns.hoster.
@@ -40,7 +39,10 @@ mx2 A 192.0.2.21
 mx2 AAAA 2001:db8::21
 mx3 A 192.0.2.31
 mx4 A 192.0.2.31
-{_RECIPE}"""
+"""
+# The zone at the provider after step 1, and the same with the records for test messages.
+PREPARED_ZONE = _ORIGINAL_ZONE + "".join(f"{name} A {ip}\n" for name, ip in SERVERS.items())
+LIVE_ZONE = _ORIGINAL_ZONE + block(RECIPE, "text")
 TO_PROVIDER = "example.com. NS ns.hoster.\n"
 
 
@@ -55,6 +57,14 @@ def delegation(servers: Mapping[str, str] = SERVERS) -> str:
 def customer(domain: str, labels: Iterable[str] = SERVERS) -> str:
     """Return the NS records that delegate a customer's domain to rrdns servers."""
     return "".join(f"{domain}. NS {label}.example.com.\n" for label in labels)
+
+
+def uncomment(text: str, *keys: str) -> str:
+    """Return a configuration with the commented line of each key enabled."""
+    for key in keys:
+        text, count = re.subn(rf"(?m)^( *)# (?={key}: )", r"\1", text)
+        assert count == 1, key
+    return text
 
 
 def _parent_zone(directory: Path, serial: int, records: str) -> str:
@@ -73,6 +83,7 @@ class MxZone:
 
     def __init__(self, directory: Path, site: Installation, registered: str) -> None:
         self.directory, self.site = directory, site
+        self.text = ""
         self._serial = 1
         self._registered, self._customers = registered, ""
 
@@ -107,30 +118,42 @@ class MxZone:
         await until(lambda: set(ask().values) - before, "the provider's new key")
         return key
 
-    def import_zone(self, export: str) -> str:
-        """Follow step 2 for each server's `config`; return the command's messages."""
+    def import_zone(self, export: str, *, with_next_steps: bool = True) -> str:
+        """Follow step 3 for a live zone; return the command's messages.
+
+        The next steps add notifications, which show whether any later step causes a page.
+        """
         (self.directory / "example.com.zone").write_text(export)
-        _, *words = shlex.split(block(PAGE, "sh operator"))
+        words = shlex.split(re.search(r"(?m)^rrdns (import-zone .*)", PAGE)[1])
         files = ("example.com.zone", "rrdns.yaml")
         done = rrdns(*(str(self.directory / word) if word in files else word for word in words))
         assert done.returncode == 0, done.stderr
         text = (self.directory / "rrdns.yaml").read_text()
-        text = re.sub(r"# (.*)# CHANGE: enable", r"\1", text)
-        text = re.sub(r"server\d(?=: .*?192\.0\.2\.(\d))", r"filter\1", text)
-        text += yaml.safe_dump({key: _README[key] for key in ("profiles", "domains")})
-        for server in (*self.site.servers, self.site.spare):
-            server.config = for_tests(yaml.safe_load(text), server.root)
+        if with_next_steps:
+            text = uncomment(text, "alerts", "health") + yaml.safe_dump(CUSTOMERS)
+        self.configure(uncomment(text, "secret_file") + block(PAGE, "yaml"))
         return done.stderr
 
+    def copy_example(self) -> None:
+        """Follow step 3 for a new domain."""
+        name = re.search(r"(?m)^cp /usr/share/doc/rrdns/examples/(\S+) \.$", PAGE)[1]
+        text = uncomment((DOCS.parent / "config" / name).read_text(), "peers", "monitor_delegation")
+        self.configure(re.sub(r"(?m)^domains:\n( .*\n)+", "", text) + block(PAGE, "yaml"))
+
+    def configure(self, text: str) -> None:
+        """Name the nodes of a file, keep it as `text`, and make it each server's `config`."""
+        self.text = re.sub(r"server\d(?=: .*?192\.0\.2\.(\d))", r"filter\1", text)
+        for server in (*self.site.servers, self.site.spare):
+            server.config = for_tests(yaml.safe_load(self.text), server.root)
+
     async def start(self) -> None:
-        """Follow step 3."""
+        """Follow steps 4 and 5 on the name servers."""
         for server in self.site.servers:
             server.path.write_text(json.dumps(server.config))
             report = json.loads(await server.run("check-config", "--json"))
             # Unlike --strict, this ignores that the service's user cannot read a test's files.
             assert [each for each in report["problems"] if each["severity"] != "info"] == []
-            if "health" in server.config:
-                await server.run("probe", "192.0.2.11")
+            await server.run("probe", "192.0.2.11")
         await self.site.start()
 
 
