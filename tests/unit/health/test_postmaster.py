@@ -234,3 +234,13 @@ def test_stalwarts_reply_is_an_ordinary_rejection_after_an_acceptance(has_witnes
     state, refused = run("+" + "S" * 200, has_witness=has_witness)
     assert state.verdict is verdict
     assert refused == run("+" + "5" * 200, has_witness=has_witness)[1]
+
+
+@pytest.mark.parametrize(
+    ("text", "cause"), [("unexpected empty line", " (unexpected empty line)"), (None, "")]
+)
+def test_the_warning_says_why_a_reply_is_invalid(text, cause):
+    reply = ProbeResult(Reason.PROTOCOL, "rcpt", None, text)
+    result = judge_postmaster(reply, IMPLICIT, new_state(SETTINGS, 0.0).memory, 0.0, Jail(1))
+    assert (result.reason, result.warning.caution) == (Reason.OK, Caution.INCONCLUSIVE)
+    assert f"got no valid reply{cause};" in result.warning.text
