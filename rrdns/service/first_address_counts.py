@@ -19,7 +19,7 @@ class RecentFirstAddresses(Component):
 
     def __init__(self, traffic: Callable[[], TrafficCounts]) -> None:
         self._traffic = traffic
-        self._samples: deque[Leads] = deque(maxlen=_SAMPLES)
+        self._samples: deque[Leads] = deque([{}], maxlen=_SAMPLES)
 
     async def start(self, stack: AsyncExitStack) -> None:
         """Start the task that takes the samples."""
@@ -28,8 +28,8 @@ class RecentFirstAddresses(Component):
 
     @property
     def before(self) -> Leads:
-        """The oldest sample of the counters, up to five minutes old; empty in the first minute."""
-        return self._samples[0] if self._samples else {}
+        """The oldest sample of the counters, up to five minutes old; that of the start is empty."""
+        return self._samples[0]
 
     async def _run(self) -> None:
         while True:

@@ -27,3 +27,18 @@ async def test_the_oldest_of_the_last_samples_is_kept(monkeypatch: pytest.Monkey
         await until(lambda: taken > 20, "samples")
         (count,) = part.before.values()
         assert taken - 5 <= count <= taken
+
+
+async def test_the_first_minute_counts_for_five_minutes(monkeypatch):
+    monkeypatch.setattr(leads_module, "_SECONDS", 0.001)
+    key, baselines = ("mx1.example.com.", "192.0.2.11"), []
+
+    def traffic():
+        baselines.append(part.before.get(key, 0))
+        return replace(NO_TRAFFIC, leads={key: len(baselines)})
+
+    part = RecentFirstAddresses(traffic)
+    async with AsyncExitStack() as stack:
+        await part.start(stack)
+        await until(lambda: len(baselines) >= 7, "samples")
+    assert baselines[:7] == [0, 0, 0, 0, 0, 1, 2]
