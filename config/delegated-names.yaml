@@ -2,7 +2,7 @@
 # zones of all customers stay where they are. Use this same file on all name servers.
 #
 # `rrdns init example.com --pool` writes a file like this from your present MX records, and prints
-# the changes for your zone. Start at docs/go-live.md.
+# the changes for your zone. docs/go-live.md has all steps.
 nodes:
   server1: 192.0.2.11   # CHANGE; with IPv6: [192.0.2.11, "2001:db8::11"]
   server2: 192.0.2.21   # CHANGE
