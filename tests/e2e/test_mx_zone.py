@@ -196,7 +196,7 @@ async def assert_fails_over(zone, *others):
 
 
 def test_the_page_has_the_steps_that_these_tests_follow():
-    assert list_lengths(PAGE) == [2, 3, 3, 3, 4, 4, 3, 7]
+    assert list_lengths(PAGE) == [2, 3, 3, 4, 4, 4, 3, 7]
 
 
 @pytest.mark.parametrize("dnssec", ["unsigned", "old key", "new key"])

@@ -75,14 +75,9 @@ def test_an_addition_fits_the_configuration_that_the_reader_has(tmp_path: Path) 
     assert [one for one in load(path).problems if one.severity is Severity.ERROR] == []
 
 
-def test_the_guide_repeats_the_blocks_of_the_reference_pages():
-    def text(page, start):
-        (found,) = (one.text for one in fences(ROOT / "docs" / page) if one.text.startswith(start))
-        return found
-
-    exemptions = re.sub(r".*transport_maps.*\n", "", text("filter-nodes.md", "printf "))
-    assert text("mx-zone.md", "printf ") == exemptions
-    assert text("mx-zone.md", "rule_files") == text("metrics.md", "rule_files")
+def test_the_guide_and_the_reference_have_the_same_scrape_configuration():
+    reference, guide = of("yaml", "prometheus")
+    assert guide.text == reference.text
 
 
 def _checked(*command: str | Path) -> None:
