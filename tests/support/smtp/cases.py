@@ -210,6 +210,13 @@ CASES = [
         "a line is too long",
     ),
     Case(
+        "endless blank line",
+        (b" " * (MAX_LINE_BYTES + 1),),
+        ProbeResult(PROTOCOL, "banner", None, "unexpected empty line"),
+        (),
+        "a line is too long",
+    ),
+    Case(
         "long line",
         (b"220 " + b"x" * (MAX_LINE_BYTES - 3) + b"\r\n",),
         ProbeResult(PROTOCOL, "banner", None, "a line is too long: 220 " + "x" * 176),
