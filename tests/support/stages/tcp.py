@@ -15,7 +15,7 @@ from rrdns.model.settings import Limits
 from rrdns.model.snapshot import Snapshot
 from rrdns.model.zones import RRset
 from rrdns.server.miss_scheduler import MissScheduler
-from rrdns.server.tcp import TcpServer
+from rrdns.server.tcp import TcpServer, _Connection
 from rrdns.table.compiler import compile_table
 from rrdns.table.table import Table
 from support.machines.ports import free_port
@@ -51,6 +51,20 @@ class Stage:
         except OSError:
             sock.close()
             raise
+        return await self._open(sock)
+
+    async def connect_without_delay(self) -> Peer:
+        """Connect to the Python server through a socket pair, which delivers data as it is sent.
+
+        Over loopback, data can arrive any number of event loop iterations later, as in gVisor.
+        """
+        ours, theirs = socket.socketpair()
+        await asyncio.get_running_loop().connect_accepted_socket(
+            lambda: _Connection(self.server, TCP4), theirs
+        )
+        return await self._open(ours)
+
+    async def _open(self, sock: socket.socket) -> Peer:
         reader, writer = await asyncio.open_connection(sock=sock)
         self._writers.append(writer)
         return reader, writer

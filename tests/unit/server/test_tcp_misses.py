@@ -74,19 +74,19 @@ async def test_clients_do_not_wait_for_the_misses_of_others(rrtype: str | int) -
     flooding, each = 10, 500
 
     async with serving() as stage:
-        floods = [await stage.connect() for _ in range(flooding)]
-        reader, writer = await stage.connect()
-        await opened(stage, flooding + 1)
+        floods = [await stage.connect_without_delay() for _ in range(flooding)]
+        reader, writer = await stage.connect_without_delay()
         for _, flood in floods:
             flood.write(framed(*[MISS] * each))
-        await until(lambda: stage.server.misses.count, "the flood")
-        before = stage.server.misses.count
+        # `until` pauses for a time, in which a fast machine answers more of the flood.
+        while not stage.server.misses.count:
+            await asyncio.sleep(0)
         writer.write(framed(make_query(MX1, rrtype)))
         await message(reader)
         # A query with a precompiled reply waits one or two event loop iterations. Any other waits
         # until each flooding client has had its share.
         turns = 2 * flooding * MISSES_AT_ONCE / MISSES_A_TURN + 20
-        assert stage.server.misses.count - before < turns * MISSES_A_TURN < flooding * each / 2
+        assert stage.server.misses.count < turns * MISSES_A_TURN < flooding * each / 2
         for flooded, _ in floods:
             for _ in range(each):
                 await message(flooded)
