@@ -1,4 +1,4 @@
-"""Tests which certificates the real sender process accepts, and the manual's URL for Teams."""
+"""Tests which certificates the real sender process accepts, and the manual's URLs."""
 
 import asyncio
 import os
@@ -10,6 +10,7 @@ import pytest
 import trustme
 from aiohttp import test_utils, web
 from aiosmtpd.controller import Controller
+from aiosmtpd.smtp import AuthResult
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes
 from cryptography.hazmat.primitives.asymmetric import ec
@@ -72,7 +73,7 @@ def notify(tmp_path, monkeypatch):
 
 
 @asynccontextmanager
-async def relay(certificate, received):
+async def relay(certificate, received, **options):
     """Run a relay that requires STARTTLS, and yield its port."""
 
     class Handler:
@@ -82,7 +83,7 @@ async def relay(certificate, received):
 
     server = Controller(
         Handler(), ADDRESS, free_port(), tls_context=context(certificate), require_starttls=True,
-        server_hostname="relay.example", ready_timeout=60,
+        server_hostname="relay.example", ready_timeout=60, **options,
     )  # fmt: skip
     server.start()
     try:
@@ -182,6 +183,30 @@ async def test_a_bad_certificate_is_refused(authority, notify, receiver, url, is
             await notify(url.format(ADDRESS, port))
     assert reason in error.value.detail
     assert received == []
+
+
+@pytest.mark.filterwarnings("ignore:Session.login_data:DeprecationWarning")
+async def test_the_manuals_line_for_a_relay_logs_in(authority, notify):
+    # If Apprise decodes the password twice, "%41" becomes "A".
+    user, password = "alerts@example.org", "up/50%41"
+    page = (ROOT / "docs/alerts.md").read_text()
+    [line] = re.findall(r"(?m)^mailtos://.+", page)
+    encoding = str.maketrans(dict(re.findall(r"`(.)` as `(%\w+)`", page)))
+    logins, received = [], []
+
+    def log_in(server, session, envelope, mechanism, login):
+        logins.append((login.login.decode(), login.password.decode()))
+        return AuthResult(success=True)
+
+    async with relay(authority.issue_cert(ADDRESS), received, authenticator=log_in) as port:
+        url = line.replace("smtp.example.net:587", f"{ADDRESS}:{port}")
+        url = url.replace("rrdns", user.translate(encoding), 1)
+        url = url.replace("PASSWORD", password.translate(encoding))
+        assert url_problem(url) is None
+        await notify(url)
+    assert logins == [(user, password)]
+    [mail] = received
+    assert (mail.mail_from, mail.rcpt_tos) == ("rrdns@example.net", ["ops@example.net"])
 
 
 @pytest.mark.parametrize("route", ["direct", "direct/cu/17"])
