@@ -29,7 +29,8 @@ def judge(
     `spf_include` is the name that SPF records must include, or None to skip that check.
     """
     findings = [*_delegation(domain, expected, observed)]
-    if observed.bogus and not any(finding.code is Code.DS_FOREIGN for finding in findings):
+    codes = {finding.code for finding in findings}
+    if observed.bogus and codes.isdisjoint((Code.DS_FOREIGN, Code.UNANSWERED)):
         text = (
             f"Resolvers that validate DNSSEC refuse every answer of {shown(domain)}, so senders"
             " cannot deliver mail. Fix its signatures, or remove its DS record at the registry."
@@ -220,7 +221,15 @@ def _delegation(domain: Name, expected: Expected, observed: Observed) -> Iterato
             f" {names(missing)}."
         )
         yield Finding(Code.NS_MISSING, caution or text, seen)
-    if observed.ds and not any(matches(domain, ds, observed.dnskeys) for ds in observed.ds):
+    if observed.ds and observed.dnskeys is None:
+        text = (
+            f"The lookup of the DNSKEY records of {name} failed, so we cannot tell whether its DS"
+            " record matches our keys. Do not change the registry yet. The filter's operator has"
+            " to check our name servers, and repeat the audit with another resolver."
+        )
+        seen = "DNSKEY lookup fails" + (", DNSSEC validation fails" if observed.bogus else "")
+        yield Finding(Code.UNANSWERED, text, seen)
+    elif observed.ds and not any(matches(domain, ds, observed.dnskeys or ()) for ds in observed.ds):
         text = (
             f"The registry has a DS record for {name} that matches none of our keys, so resolvers"
             " that validate DNSSEC refuse every answer. Remove the DS record at the registry."

@@ -59,6 +59,7 @@ class Observed:
       maps to our host, and one that does not exist maps to the root.
     - `delegation`: the NS names in the parent zone; empty if the domain is not a zone.
     - `ds`, `dnskeys`: the RDATA of the parent's DS records and of the domain's DNSKEY records.
+      `dnskeys` is None if their lookup failed.
     - `unresolved`: our hosts that the MX records name but that do not resolve, each with the
       reason.
     - `unresolved_nameservers`: our NS names that the delegation lacks and that do not resolve.
@@ -73,7 +74,7 @@ class Observed:
     aliases: Mapping[Name, Name] = field(default_factory=dict)
     delegation: frozenset[Name] = frozenset()
     ds: tuple[bytes, ...] = ()
-    dnskeys: tuple[bytes, ...] = ()
+    dnskeys: tuple[bytes, ...] | None = ()
     spf: SpfRecord | None = None
     sts: StsPolicy | None = None
     unresolved: Mapping[Name, str] = field(default_factory=dict)

@@ -83,7 +83,7 @@ class DomainInspector:
             aliases=await self._aliases(mx, expected),
             delegation=delegation,
             ds=ds if delegated_to_us else (),
-            dnskeys=await self._rdatas(domain, DNSKEY) if delegated_to_us else (),
+            dnskeys=await self._dns_client.rdatas(domain, DNSKEY) if delegated_to_us else (),
             spf=await self._spf.read(domain, len(mx), expected.ours),
             sts=await self._policies.find(domain),
             unresolved=await self._unresolved(mx, expected),

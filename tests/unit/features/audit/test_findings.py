@@ -141,10 +141,12 @@ GOOD_DS = _ds(2, hashlib.sha256(DOMAIN + KEY).digest())
         ({NS1, NS2}, (_ds(2, bytes(32)),), (KEY,), ["ds-foreign"]),
         ({NS1, NS2}, (GOOD_DS,), (), ["ds-foreign"]),
         ({NS1, NS2}, (), (KEY,), ["ds-missing"]),
+        ({NS1, NS2}, (GOOD_DS,), None, ["unanswered"]),
+        ({NS1, NS2}, (), None, []),
     ],
 )
 def test_a_delegation_to_us_is_compared(
-    servers: set[Name], ds: tuple[bytes, ...], keys: tuple[bytes, ...], found: list[str]
+    servers: set[Name], ds: tuple[bytes, ...], keys: tuple[bytes, ...] | None, found: list[str]
 ) -> None:
     assert codes(replace(GOOD, delegation=frozenset(servers), ds=ds, dnskeys=keys)) == found
 
@@ -154,6 +156,16 @@ def test_a_validation_failure_is_reported_once() -> None:
     assert codes(bogus) == ["unanswered"]
     delegated = replace(bogus, delegation=frozenset({NS1, NS2}), ds=(GOOD_DS,))
     assert codes(delegated) == ["ds-foreign"]
+
+
+@pytest.mark.parametrize("bogus", [False, True])
+def test_a_failed_key_lookup_is_one_finding_without_advice_to_remove_the_ds(bogus):
+    observed = replace(GOOD, delegation=EXPECTED.nameservers, ds=(GOOD_DS,), dnskeys=None)
+    (finding,) = judge(DOMAIN, EXPECTED, replace(observed, bogus=bogus))
+    assert finding.code is Code.UNANSWERED
+    assert "lookup of the DNSKEY records of customer.test failed" in finding.text
+    assert "remove" not in finding.text.lower()
+    assert ("DNSSEC validation fails" in finding.seen) == bogus
 
 
 def test_a_ds_is_the_digest_of_a_key() -> None:

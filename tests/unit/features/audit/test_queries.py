@@ -15,7 +15,7 @@ from rrdns.features.audit.findings import judge
 from rrdns.features.audit.observed import Observed, Outcome
 from rrdns.features.audit.queries import DomainInspector, parent_of
 from rrdns.model.names import ROOT, Name, from_text
-from rrdns.model.rrtypes import MX, NOERROR, REFUSED, SOA
+from rrdns.model.rrtypes import DNSKEY, MX, NOERROR, REFUSED, SERVFAIL, SOA
 
 MX1 = from_text("mx1.example.com.")
 EXPECTED = Expected((Exchange(10, MX1),), frozenset({MX1}))
@@ -163,3 +163,30 @@ async def test_our_name_servers_are_not_looked_up_for_a_domain_that_is_hosted_el
         async with _looker(resolver) as inspector:
             await inspector.inspect(DOMAIN, DELEGATED)
     assert not resolver.asked.keys() & {"ns1.example.com.", "ns2.example.com."}
+
+
+@pytest.mark.parametrize(
+    ("has_ds", "reply", "codes"),
+    [
+        (True, Reply(SERVFAIL, [], []), ["unanswered"]),
+        (True, Reply(REFUSED, [], []), ["unanswered"]),
+        (True, None, ["unanswered"]),
+        (True, Reply(NOERROR, [], []), ["ds-foreign"]),
+        (False, Reply(SERVFAIL, [], []), []),
+    ],
+)
+async def test_a_failed_key_lookup_differs_from_no_keys(monkeypatch, has_ds, reply, codes):
+    query = DnsClient.query
+
+    async def answer(client, name, rrtype, **options):
+        return reply if rrtype == DNSKEY else await query(client, name, rrtype, **options)
+
+    monkeypatch.setattr(DnsClient, "query", answer)
+    records = ["shop.test. 60 MX 10 mx1.example.com.", "shop.test. 60 NS ns1.example.com."]
+    if has_ds:
+        records.append(f"shop.test. 60 DS 12345 13 2 {'ab' * 32}")
+    expected = replace(EXPECTED, nameservers=frozenset({NS1}))
+    with fake_resolver(*records) as resolver:
+        async with _looker(resolver) as inspector:
+            findings = judge(DOMAIN, expected, await inspector.inspect(DOMAIN, expected))
+    assert [each.code for each in findings] == codes
