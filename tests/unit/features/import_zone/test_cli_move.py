@@ -147,6 +147,55 @@ def test_a_refusal_writes_nothing(move):
     assert written() == "mine"
 
 
+ALIAS = "is an alias: replace it with its target's A and AAAA records"
+UNUSABLE = "is unusable: delete it, and keep or add the real address"
+
+
+@pytest.mark.parametrize("options", [(), ("--host=mx1",), ("--host=mx1.example.com",)])
+@pytest.mark.parametrize("mx", ["mx1", "mail.provider.test."])
+@pytest.mark.parametrize(
+    ("record", "beside", "remedy"),
+    [
+        ("CNAME filter1.example.com.", "filter1 A 192.0.2.1\n", ALIAS),
+        ("CNAME filter1.provider.test.", "", ALIAS),
+        ("AAAA ::ffff:192.0.2.1", "mx1 A 192.0.2.1\n", UNUSABLE),
+        ("AAAA ::ffff:192.0.2.1", "", UNUSABLE),
+        ("AAAA ::", "mx1 A 192.0.2.1\n", UNUSABLE),
+        ("A 0.0.0.0", "", UNUSABLE),
+        ("A 224.0.0.1", "mx1 A 192.0.2.1\n", UNUSABLE),
+    ],
+)
+def test_a_refusal_names_the_record_and_a_remedy_that_works(
+    move, record, beside, remedy, mx, options
+):
+    zone = f"{TOP}@ MX 10 {mx}\n{beside}"
+    result = move(f"{zone}mx1 {record}\n", *options, "--json", exit_code=1)
+    (line,) = (each for each in result.stderr.splitlines() if "in the zone file" in each)
+    assert line == f"in the zone file, mx1.example.com. {record} {remedy}"
+    assert line in result.stdout
+    # Other names may be the hosts only if the zone's own mail goes elsewhere.
+    assert ("--host" in result.stderr) == (mx != "mx1" and not options)
+    assert not Path("new.yaml").exists()
+    move(f"{zone}mx1 A 192.0.2.1\n", *options)
+    assert written()["nodes"] == {"server1": {"primary": ["192.0.2.1"]}}
+
+
+def test_a_refusal_names_the_records_of_all_mx_names_and_no_others(move):
+    aliases = "".join(f"{name} CNAME filter\n" for name in ("mx1", "mx2", "mx3", "www"))
+    result = move(TOP + MX + aliases + "filter A 192.0.2.1\n", exit_code=1)
+    assert re.findall(r"(\w+)\.example\.com\. CNAME", result.stderr) == ["mx1", "mx2", "mx3"]
+
+
+@pytest.mark.parametrize("servers", [SERVERS, ()])
+@pytest.mark.parametrize(
+    ("record", "remedy"), [("CNAME mx2.example.com.", ALIAS), ("AAAA ::ffff:192.0.2.1", UNUSABLE)]
+)
+def test_a_bad_record_is_named_beside_a_good_mx_host(move, record, remedy, servers):
+    zone = f'{TOP}{MX}mx2 A 192.0.2.2\n TXT "node"\nmx1 {record}\n'
+    result = move(zone, servers=servers, exit_code=1)
+    assert f"in the zone file, mx1.example.com. {record} {remedy}" in result.stderr
+
+
 def test_a_plain_copy_names_the_options_that_it_lacks(move, rrdns):
     failover, servers = move(ZONE, servers=()).stderr.splitlines()
     assert re.search("no failover: mx1.example.com., mx2.example.com.; .*--pool", failover)

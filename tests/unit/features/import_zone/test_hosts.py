@@ -5,11 +5,13 @@ from support.zones import moves
 
 from rrdns.features.import_zone.hosts import (
     chosen_hosts,
+    hosts_to_move,
     mail_hosts,
     static_names,
     wildcard_exchanges,
 )
 from rrdns.features.import_zone.model import ImportedZone
+from rrdns.model.errors import RrdnsError
 from rrdns.model.names import Name, from_text, to_text
 from rrdns.model.rrtypes import A
 from rrdns.model.zones import RRset
@@ -40,6 +42,18 @@ def test_unsuitable_or_delegated_names_do_not_become_hosts() -> None:
     )
     assert mail_hosts([zone]) == [from_text("c", APEX)]
     assert not zone.may_be_host(from_text("other.test."))
+
+
+def test_a_refusal_lists_only_the_records_to_correct():
+    zone = imported_zone(
+        "@ MX 10 mx1\n@ MX 20 mx2\nmx1 CNAME filter\nfilter A 192.0.2.1\nwww CNAME filter\n"
+        "mx2 A 192.0.2.2\nmx2 AAAA ::ffff:192.0.2.2\nmx2 TXT text\n"
+    )
+    with pytest.raises(RrdnsError) as refusal:
+        hosts_to_move([zone])
+    alias, address = str(refusal.value).splitlines()
+    assert "mx1.example.com. CNAME filter.example.com. is an alias" in alias
+    assert "mx2.example.com. AAAA ::ffff:192.0.2.2 is unusable" in address
 
 
 def _addresses(*names: str) -> str:
