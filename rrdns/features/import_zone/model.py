@@ -31,10 +31,7 @@ class ImportedZone:
         cuts = above[: above.index(self.apex)] if self.apex in above else above
         if any(NS in self.rrsets.get(cut, {}) for cut in cuts):
             return False
-        try:
-            return all(map(checked_address, addresses_in(types)))
-        except ValueError:
-            return False
+        return all(map(is_usable_address, addresses_in(types)))
 
     def wildcard_of(self, name: Name) -> Name | None:
         """Return the wildcard that could match a name, or None if the name itself exists.
@@ -73,6 +70,15 @@ def pointers(zones: Sequence[ImportedZone]) -> Iterator[tuple[Name, int, Name]]:
         if rrtype in TARGET_OFFSETS
         for rdata in rrset.rdatas
     )
+
+
+def is_usable_address(address: str) -> bool:
+    """Return whether the configuration accepts an address for a node."""
+    try:
+        checked_address(address)
+    except ValueError:
+        return False
+    return True
 
 
 def addresses_in(types: Types) -> tuple[str, ...]:
