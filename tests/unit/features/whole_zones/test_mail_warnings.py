@@ -26,6 +26,7 @@ def test_the_old_mail_server_and_the_spf_record_are_remarked_on() -> None:
     assert "mail.shop.test. still has an address" in found[1]
     assert found[2] == "the owner's @ MX 10 mx.panel.test. is replaced"
     assert "`mx` in the SPF record now means" in found[3]
+    assert "replace it with `ip4:` and `ip6:` terms" in found[3]
     assert len(found) == 4
 
 
