@@ -80,11 +80,17 @@ class Postfix:
     plain: int
     proxied: int
     program: Background
+    config: Path
 
     @property
     def log(self) -> list[str]:
         """What it logged so far, without the times."""
         return [line.partition(" postfix/")[2] for line in self.program.output.splitlines()]
+
+    def set(self, setting: str) -> None:
+        """Change a line of main.cf. With `max_use = 1`, it applies from the next connection."""
+        command = ["postconf", "-c", str(self.config), "-e", setting]
+        subprocess.run(command, check=True, timeout=DEADLINE_SECONDS)
 
     def wait_for(self, count: int, what: str) -> None:
         """Wait until `count` lines of the log have this text."""
@@ -130,6 +136,6 @@ def postfix(certificate: trustme.LeafCert, settings: str = "") -> Iterator[Postf
         program = Background([*namespace, *master], root / "log")
         try:
             program.wait_for_output("daemon started")
-            yield Postfix(**ports, program=program)
+            yield Postfix(**ports, program=program, config=root / "config")
         finally:
             program.kill()

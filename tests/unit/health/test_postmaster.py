@@ -31,7 +31,9 @@ REPLIES = {
     "p": ProbeResult(Reason.BUSY, "rcpt", 450, "4.3.2 Service currently unavailable"),
     "g": ProbeResult(Reason.GREYLISTED, "rcpt", 450, "Greylisted"),
     "l": ProbeResult(Reason.RATE_LIMITED, "rcpt", 451, "Too many recipients"),
+    "G": ProbeResult(Reason.GREYLISTED, "rcpt", 451, "Greylisted"),
     "s": ProbeResult(Reason.TIMEOUT, "rcpt"),
+    "c": ProbeResult(Reason.PROTOCOL, "rcpt"),
     "m": ProbeResult(Reason.BUSY, "mail", 451),
     "n": ProbeResult(Reason.REJECTED, "mail", 550, "No null sender"),
     # Stalwart's reply, and three that only resemble it.
@@ -46,14 +48,23 @@ PASSED, REFUSES = (Reason.OK, None), (Reason.REFUSES_MAIL, None)
 
 
 def run(letters, *, has_witness=False, addresses=1):
-    """Run the check at its own pace; return the last state, and when RCPT TO was refused."""
+    """Run the check at its own pace; return the last state, and when RCPT TO was refused.
+
+    A `|` is a drain and its end.
+    """
     state, now, refused = new_state(SETTINGS, 0.0), 0.0, []
     for letter in letters:
+        if letter == "|":
+            for override in (Verdict.DOWN, None):
+                state = overridden(state, override, now, SETTINGS)
+            continue
         reply, check = REPLIES[letter], state.checks[KIND]
         if reply.phase == "mail":
             result = judge_sender(reply, IMPLICIT, state.memory)
         elif asks_for_postmaster(state.memory, check, now, Jail(addresses)):
-            result = judge_postmaster(reply, IMPLICIT, state.memory, now, Jail(addresses))
+            result = judge_postmaster(
+                reply, IMPLICIT, state.memory, now, Jail(addresses), should_pass=state.should_pass
+            )
             refused += [now] * (not reply.ok)
         else:
             result = judge_sender(REPLIES["+"], IMPLICIT, state.memory)
@@ -179,6 +190,35 @@ def test_after_a_drain_the_default_check_needs_only_a_result():
     assert state.assessment.is_pending
     result = judge_sender(REPLIES["n"], IMPLICIT, state.memory)
     assert step(state, KIND, result, 101.0, SETTINGS).assessment.counts_as_healthy
+
+
+@pytest.mark.parametrize("addresses", [1, 2, 4])
+@pytest.mark.parametrize("times", [1, 3, 30])
+@pytest.mark.parametrize(("usual", "fault"), ["54", "5p", "5c", "S4", "+c"])
+def test_after_a_drain_a_refusal_that_fail2ban_ignores_is_repeated(usual, fault, times, addresses):
+    state, _ = run(f"{usual}|{fault * times}{usual}", addresses=addresses)
+    assert state.checks[KIND].has_passed
+
+
+@pytest.mark.parametrize("addresses", [1, 2])
+@pytest.mark.parametrize("times", [1, 3, 30])
+@pytest.mark.parametrize(("later", "verdict"), [("55", Verdict.DOWN), ("5++", Verdict.UP)])
+def test_the_repeats_leave_enough_tries_to_confirm_a_rejection(later, verdict, times, addresses):
+    state, _ = run(f"+|{'c' * times}+{later}", has_witness=True, addresses=addresses)
+    assert state.verdict is verdict
+
+
+@pytest.mark.parametrize("letter", "5dgG")
+def test_after_a_drain_counted_refusals_and_greylisting_still_pause_the_check(letter):
+    _, refused = run("5|" + letter * 20)
+    assert len(refused) == 2
+
+
+@pytest.mark.parametrize("before", ["+", "+|+", "s|"])
+def test_a_check_that_no_drain_waits_for_pauses_after_any_refusal(before):
+    _, earlier = run(before, addresses=2)
+    _, refused = run(before + "c" * 20, addresses=2)
+    assert len(refused) == len(earlier) + 1
 
 
 def is_asked(state, now):

@@ -27,9 +27,10 @@ each_step = pytest.mark.parametrize(
 )
 
 
-async def checked(node):
+async def checked(node, **changes):
+    state = replace(new_state(DEFAULT, 0.0), **changes)
     async with peer(node) as port:
-        return await check_transaction(target(port, DEFAULT), new_state(DEFAULT, 0.0), "a", None)
+        return await check_transaction(target(port, DEFAULT), state, "a", None)
 
 
 @each_drop
@@ -62,3 +63,10 @@ async def test_stalwarts_reply_is_recognized_as_it_is_sent():
     result = await checked(then(GREETING, OK, OK, b"550 5.1.2 Relay not allowed.\r\n", after=close))
     assert (result.ok, result.code, result.warning) == (True, 550, None)
     assert not asks_for_postmaster(result.memory, UNCHECKED, result.started_at + 3600, Jail())
+
+
+@pytest.mark.parametrize(("should_pass", "counted"), [(False, 1), (True, 0)])
+async def test_a_451_after_a_drain_does_not_count_toward_the_pause(should_pass, counted):
+    node = then(GREETING, OK, OK, b"451 Temporary local problem\r\n", after=close)
+    result = await checked(node, should_pass=should_pass)
+    assert (result.code, len(result.memory.postmaster_refused_at)) == (451, counted)
