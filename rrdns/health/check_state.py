@@ -109,6 +109,11 @@ class CheckState:
         return self.verdict is Verdict.UP and self.last is not None and not self.last.cannot_tell
 
     @property
+    def is_passing(self) -> bool:
+        """Whether the check `has_passed`, and is not confirming a failure."""
+        return self.has_passed and not self.failures
+
+    @property
     def is_local(self) -> bool:
         """Whether this machine could not send the latest probe."""
         return self.last is not None and self.last.reason is Reason.LOCAL

@@ -77,6 +77,9 @@ def objection(state):
         ("mail-stall drain ok undrain mail-554", "554"),
         # The failure at first says nothing about the rejection that follows it.
         ("ok drain undrain mail-451 mail-451 mail-554", "554"),
+        # A single failure leaves the check up, but is no pass.
+        ("rcpt-550 drain undrain rcpt-421 mail-451 rcpt-421", "421"),
+        ("ok drain undrain rcpt-drop mail-451 rcpt-drop", "no valid reply"),
         # A second run of the rolling restart stops at the same node.
         ("ok drain undrain mail-554 drain mail-554 undrain mail-554", "554"),
     ],
@@ -105,6 +108,7 @@ def test_the_command_waits_for_a_check_that_passed_but_the_node_returns(events, 
         # The check could not tell when the drain began.
         "mail-554 drain mail-554 undrain mail-554",
         "ok rcpt-stall drain undrain rcpt-stall",
+        "rcpt-450 drain mail-451 undrain rcpt-450",
         # A pass settles the drain, and so does a reset.
         "ok drain undrain ok mail-554 drain undrain mail-554",
         "ok drain undrain mail-554 reset mail-554",
