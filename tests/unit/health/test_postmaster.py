@@ -58,12 +58,12 @@ def run(letters, *, has_witness=False, addresses=1):
             for override in (Verdict.DOWN, None):
                 state = overridden(state, override, now, SETTINGS)
             continue
-        reply, check = REPLIES[letter], state.checks[KIND]
+        reply, check, jail = REPLIES[letter], state.checks[KIND], Jail(addresses)
         if reply.phase == "mail":
             result = judge_sender(reply, IMPLICIT, state.memory)
-        elif asks_for_postmaster(state.memory, check, now, Jail(addresses)):
+        elif asks_for_postmaster(state.memory, check, now, jail, should_pass=state.should_pass):
             result = judge_postmaster(
-                reply, IMPLICIT, state.memory, now, Jail(addresses), should_pass=state.should_pass
+                reply, IMPLICIT, state.memory, now, jail, should_pass=state.should_pass
             )
             refused += [now] * (not reply.ok)
         else:
@@ -206,6 +206,16 @@ def test_after_a_drain_a_refusal_that_fail2ban_ignores_is_repeated(usual, fault,
 def test_the_repeats_leave_enough_tries_to_confirm_a_rejection(later, verdict, times, addresses):
     state, _ = run(f"+|{'c' * times}+{later}", has_witness=True, addresses=addresses)
     assert state.verdict is verdict
+
+
+def test_the_repeats_go_on_when_the_limit_is_used_up():
+    assert run("+|dc+", addresses=4)[0].checks[KIND].has_passed
+
+
+@pytest.mark.parametrize(("earlier", "tries"), [("", 3), ("c", 3), ("ccc", 3), ("s", 1)])
+def test_the_repeats_leave_a_rejection_its_quick_tries(earlier, tries):
+    _, refused = run(f"+|{earlier}55555")
+    assert len(refused) == len(earlier) + tries
 
 
 @pytest.mark.parametrize("letter", "5dgG")
