@@ -61,7 +61,7 @@ def run(letters, *, has_witness=False, addresses=1):
         reply, check, jail = REPLIES[letter], state.checks[KIND], Jail(addresses)
         if reply.phase == "mail":
             result = judge_sender(reply, IMPLICIT, state.memory)
-        elif asks_for_postmaster(state.memory, check, now, jail, should_pass=state.should_pass):
+        elif asks_for_postmaster(state.memory, check, now, jail):
             result = judge_postmaster(
                 reply, IMPLICIT, state.memory, now, jail, should_pass=state.should_pass
             )
@@ -208,14 +208,26 @@ def test_the_repeats_leave_enough_tries_to_confirm_a_rejection(later, verdict, t
     assert state.verdict is verdict
 
 
-def test_the_repeats_go_on_when_the_limit_is_used_up():
-    assert run("+|dc+", addresses=4)[0].checks[KIND].has_passed
+def test_a_free_repeat_ends_an_earlier_pause():
+    assert run("+|dc+", addresses=2)[0].checks[KIND].has_passed
+
+
+@pytest.mark.parametrize("addresses", [1, 2, 4])
+@pytest.mark.parametrize("letters", ["dc", "ds", "5c"])
+def test_counted_refusals_between_the_repeats_stay_within_the_limit(letters, addresses):
+    _, refused = run("+|" + letters * 10, addresses=addresses)
+    assert 0 < len(refused[::2]) * addresses <= 4
 
 
 @pytest.mark.parametrize(("earlier", "tries"), [("", 3), ("c", 3), ("ccc", 3), ("s", 1)])
 def test_the_repeats_leave_a_rejection_its_quick_tries(earlier, tries):
     _, refused = run(f"+|{earlier}55555")
     assert len(refused) == len(earlier) + tries
+
+
+def test_without_a_drain_a_refusal_after_the_pause_gets_no_quick_tries():
+    _, refused = run("+" + "c" * 24 + "5" * 8)
+    assert len(refused) == 4
 
 
 @pytest.mark.parametrize("letter", "5dgG")

@@ -10,7 +10,7 @@ from support.smtp.zoo import reset, then
 from rrdns.health.check_state import UNCHECKED
 from rrdns.health.postmaster import Jail, asks_for_postmaster
 from rrdns.health.state import new_state
-from rrdns.model.targets import Caution, Memory, ProbeResult, Reason, TransactionSettings
+from rrdns.model.targets import Caution, TransactionSettings
 from rrdns.prober.transaction_check import check_transaction
 
 DEFAULT = replace(PATIENT, transaction=TransactionSettings(is_implicit=True, timeout_seconds=60))
@@ -70,12 +70,3 @@ async def test_a_451_after_a_drain_does_not_count_toward_the_pause(should_pass, 
     node = then(GREETING, OK, OK, b"451 Temporary local problem\r\n", after=close)
     result = await checked(node, should_pass=should_pass)
     assert (result.code, len(result.memory.postmaster_refused_at)) == (451, counted)
-
-
-@pytest.mark.parametrize("should_pass", [False, True])
-async def test_a_451_after_a_drain_is_repeated_during_a_pause(should_pass):
-    refusal = ProbeResult(Reason.BUSY, "rcpt", 451)
-    memory = Memory(postmaster_refusal=refusal, postmaster_paused_until=float("inf"))
-    node = then(GREETING, OK, OK, OK, after=close)
-    result = await checked(node, memory=memory, should_pass=should_pass)
-    assert ("rcpt" in result.tested) == should_pass

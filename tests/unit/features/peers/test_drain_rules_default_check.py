@@ -36,14 +36,11 @@ OVERRIDES = {"drain": Verdict.DOWN, "undrain": None}
 def transaction(state, reply, now):
     if not (reply.ok or reply.phase == "rcpt"):
         return judge_sender(reply, IMPLICIT, state.memory)
-    memory, check, should_pass = (
-        state.memory,
-        state.checks[CheckKind.TRANSACTION],
-        state.should_pass,
+    if not asks_for_postmaster(state.memory, state.checks[CheckKind.TRANSACTION], now, Jail()):
+        return judge_sender(OK, IMPLICIT, state.memory)
+    return judge_postmaster(
+        reply, IMPLICIT, state.memory, now, Jail(), should_pass=state.should_pass
     )
-    if not asks_for_postmaster(memory, check, now, Jail(), should_pass=should_pass):
-        return judge_sender(OK, IMPLICIT, memory)
-    return judge_postmaster(reply, IMPLICIT, memory, now, Jail(), should_pass=should_pass)
 
 
 def after(events):
