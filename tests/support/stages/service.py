@@ -112,7 +112,10 @@ class Stage:
 
     def loaded(self, **server: Any) -> LoadResult:
         """Load the configuration file, and make it listen on a free port."""
-        loaded = load(self.path)
+        return self.on_free_port(load(self.path), **server)
+
+    @staticmethod
+    def on_free_port(loaded: LoadResult, **server: Any) -> LoadResult:
         settings = replace(
             loaded.config.server, **{"listen": (Endpoint("127.0.0.1", 0),), **server}
         )
