@@ -106,3 +106,19 @@ def test_weight_0_is_a_reserve_with_the_policy_proportional(states, need, wanted
         assert selection.choices[0].why == (
             "healthy, returned despite its weight 0 because too few others are healthy"
         )
+
+
+def test_an_unchecked_address_follows_no_drain_of_another_role():
+    host, healths = situation("u u", "l l")
+    members = [replace(each, role="primary6") if ":" in each.target.address else each
+               for each in host.members]  # fmt: skip
+    drain = {("server1", "primary"): Override(Verdict.DOWN, 0.0)}
+    selections = select(replace(host, members=tuple(members)), healths, drain)
+    assert [numbers(selections[family]) for family in Family] == ["2", "12"]
+
+
+def test_an_unchecked_address_does_not_wait_for_another_unchecked_one():
+    host, healths = situation("u l", "l l")
+    key = host.members[1].target.key
+    healths[key] = healths[key]._replace(is_pending=True)
+    assert numbers(select(host, healths)[Family.IPV6]) == "12"

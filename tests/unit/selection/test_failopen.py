@@ -83,6 +83,8 @@ def selected(v4, v6="", need=1, drained="", **options):
         ("v u c", "l l l", ("2", "2")),
         ("u u c", "l l l", ("12", "12")),
         ("r r r", "l l l", ("123", "123")),
+        ("u a u", "l l l", ("13", "13")),
+        ("u u p", "l l l", ("12", "12")),
     ],
 )
 def test_the_most_promising_addresses_are_returned(v4, v6, wanted):
