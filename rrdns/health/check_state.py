@@ -136,8 +136,7 @@ def after_result(check: CheckState, result: ProbeResult, now: float, rules: Rule
     """
     slowdown = next_slowdown(check.slowdown, result, now, rules.interval_seconds)
     spellings = result.spellings or check.spellings
-    # A certificate that is invalid for some hosts affects only those hosts.
-    has_passed = result.ok or result.is_unfit
+    has_passed = result.counts_as_pass
     if has_passed or result.reason.is_failure:
         fall = 1 if _is_confirmed(result) else rules.fall
         check = counted(check, has_passed=has_passed, fall=fall, rise=rules.rise)

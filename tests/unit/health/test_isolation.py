@@ -99,3 +99,11 @@ def test_a_server_is_blind_while_no_check_leaves_it() -> None:
     assert blindness(blind, [local(9.0), down(8.0)]) == blind
     assert blindness(blind, [down(9.0), down(8.0)]) is None
     assert blindness(blind, [local(9.0), up(8.0)]) is None
+
+
+def test_a_certificate_that_misses_one_name_does_not_delay_the_recovery() -> None:
+    result = ProbeResult(Reason.TLS, verified=(("mx1.test", True), ("mx2.test", False)))
+    first, later = (fast_state(Verdict.UP, 0.0, last=result, last_at=at) for at in (101.0, 107.0))
+    dawn = RecoveryState(RecoveryStage.RECOVERING, 101.0)
+    assert recovery_state(ALONE, [down(102.0), first]) == dawn
+    assert recovery_state(dawn, [down(107.0), up(107.0), later]).stage is RecoveryStage.NORMAL
