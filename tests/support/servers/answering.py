@@ -6,6 +6,7 @@ from contextlib import asynccontextmanager, closing, suppress
 from itertools import count
 
 from rrdns.dns.options import Asker, Transport
+from rrdns.dns.query import is_self_check
 from rrdns.dns.responder import respond
 from rrdns.model.endpoints import Endpoint
 from rrdns.model.snapshot import Snapshot
@@ -14,15 +15,19 @@ from support.wire.accepting import accepting, stop_listening
 
 
 class Answering(asyncio.DatagramProtocol):
-    """A name server for tests; `asked` counts its UDP queries."""
+    """A name server for tests; `asked` counts its UDP queries.
+
+    `outside` counts the queries that a real server would take for those of a resolver.
+    """
 
     def __init__(self, snapshot: Snapshot) -> None:
         self.snapshot = snapshot
-        self.asked = 0
+        self.asked = self.outside = 0
         self.endpoint = Endpoint("", 0)
         self._turns = count()
 
     def answer(self, packet: bytes, transport: Transport) -> bytes:
+        self.outside += not is_self_check(packet)
         reply = respond(
             packet, self.snapshot, Asker(transport), rotation=lambda *_: next(self._turns)
         )

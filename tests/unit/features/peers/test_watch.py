@@ -1,5 +1,7 @@
 """Tests when a peer is reported as differing or not responding, and what the report says."""
 
+import random
+from collections import Counter
 from dataclasses import replace
 from pathlib import Path
 
@@ -12,7 +14,9 @@ from rrdns.features.peers.comparison import AnswerSet, Question
 from rrdns.features.peers.model import Difference, Kind, PeerState
 from rrdns.features.peers.watch import OpenDifference, PeerWatch
 from rrdns.model.names import from_text
+from rrdns.model.rrtypes import MX
 from rrdns.model.snapshot import Snapshot
+from rrdns.model.targets import Override, Verdict
 from rrdns.selection.snapshot import make_snapshot
 
 
@@ -160,3 +164,61 @@ async def test_a_domain_that_another_server_lacks_is_reported_once(tmp_path: Pat
             ("example.com", "REFUSED"),
             ("a.test", "REFUSED"),
         ]
+
+
+TWO = FILTERED.replace("192.0.2.11}", "192.0.2.11}, server2: {primary: 192.0.2.12}")
+
+
+@pytest.mark.parametrize("reason", ["a drain", "a standby tier"])
+async def test_a_comparison_does_not_count_as_queries_of_resolvers(tmp_path, reason):
+    drain = {("server2", None): Override(Verdict.DOWN, 0.0)} if reason == "a drain" else {}
+    text = TWO if drain else TWO.replace("192.0.2.12}", "192.0.2.12, tier: 2}")
+    here = make_snapshot(load_text(tmp_path, text), {}, overrides=drain)
+    async with answering(here) as other:
+        watch = PeerWatch(other.endpoint, lambda: here, lambda _: 0.0)
+        await watch.compare(())
+    assert (watch.state.state, other.outside) == (PeerState.SAME, 0)
+
+
+DOMAINS = [f"shop{number}.test" for number in range(1000)]
+MANY = f"{FILTERED}domains: [{{names: [{', '.join(DOMAINS)}]}}]\n"
+
+
+def _saved(kind, names, rrtype=MX):
+    here, there = AnswerSet({"here"}), AnswerSet({"there"})
+    return [OpenDifference(Question(kind, from_text(n), rrtype), here, there, 0.0) for n in names]
+
+
+async def test_a_lasting_difference_stays_bounded_and_ends(tmp_path):
+    here, numbers = snapshot(tmp_path, MANY), random.Random(1)
+    unlike = MANY.replace("mx: 10", "mx: 20")
+    async with answering(snapshot(tmp_path, unlike)) as other:
+        watch = PeerWatch(other.endpoint, lambda: here, lambda _: 0.0)
+        for _ in range(6):
+            await watch.compare([numbers.random() for _ in range(40)])
+        assert 100 <= len(watch.opened) < 140
+        assert watch.state.about == ("domains",)
+        other.snapshot = here
+        await watch.recheck()
+        assert (watch.state.state, watch.opened) == (PeerState.SAME, ())
+
+
+async def test_many_differences_of_one_kind_hide_no_other(tmp_path):
+    hosts = [f"h{number}" for number in range(101)]
+    listed = "".join(f"{name}: {{role: primary}}, " for name in hosts)
+    text = MANY.replace("hosts: {", f"hosts: {{{listed}")
+    here = snapshot(tmp_path, text)
+    async with answering(snapshot(tmp_path, text.replace("2.11", "2.12"))) as other:
+        known = _saved(Kind.HOST, (f"{name}.example.com" for name in hosts[:100]), rrtype=1)
+        watch = PeerWatch(other.endpoint, lambda: here, lambda _: 0.0, known)
+        other.snapshot = replace(other.snapshot, domains={})
+        await watch.compare((0.5,))
+    # Hosts are not sampled, so all of them are still compared.
+    kinds = Counter(each.kind for each in watch.state.differences)
+    assert kinds == {Kind.HOST: 102, Kind.DOMAIN: 1}
+
+
+def test_only_some_of_very_many_saved_differences_are_loaded():
+    domains, zones = _saved(Kind.DOMAIN, DOMAINS), _saved(Kind.ZONE, ["example.com"])
+    watch = PeerWatch(None, lambda: None, lambda _: 0.0, iter(domains + zones))
+    assert set(watch.opened) == {*domains[:400], *zones}
