@@ -16,6 +16,7 @@ from itertools import chain
 from typing import Protocol
 
 from rrdns.dns.client.resolver import DnsClient, ResolverUnavailableError
+from rrdns.dns.query import FLAGS_SELF_CHECK
 from rrdns.features.dnssec.ds_lookup import query_parent_ds
 from rrdns.features.dnssec.peer_key_lookup import peer_key_query, query_peer_keys
 from rrdns.features.dnssec.rollover import (
@@ -176,7 +177,7 @@ class Parents(Component):
             self.behind.pop(apex, None)
             return parent
         query = peer_key_query(self._publisher.config, apex)
-        (replies,) = await query_peer_keys([query], _PEER_SECONDS, DS)
+        (replies,) = await query_peer_keys([query], _PEER_SECONDS, DS, flags=FLAGS_SELF_CHECK)
         seen = replies.seen
         extra = {one: ds - parent.rdatas for one, ds in seen.items() if ds is not None}
         self.behind[apex] = ", ".join(one.address for one, ds in extra.items() if ds)

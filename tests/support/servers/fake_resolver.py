@@ -12,6 +12,7 @@ import dns.rrset
 import pytest
 
 from rrdns.dns.client.resolver import DnsClient
+from rrdns.dns.query import is_self_check
 from rrdns.model.endpoints import Endpoint
 from support.waiting import join
 
@@ -21,7 +22,8 @@ class FakeResolver:
 
     RRSIGs are returned with the records that they cover. Names in `missing` get NXDOMAIN, in
     `failing` SERVFAIL, in `refusing` REFUSED, and in `silent` no reply. `authority` holds the
-    records of the authority section.
+    records of the authority section. `kinds` has the type of each query, and whether it was a
+    self-check.
     """
 
     def __init__(self, records: Sequence[str]) -> None:
@@ -31,6 +33,7 @@ class FakeResolver:
         self.refusing: set[str] = set()
         self.silent: set[str] = set()
         self.asked: Counter[str] = Counter()
+        self.kinds: list[tuple[int, bool]] = []
         self._records = [dns.rrset.from_text(*_parted(record)) for record in records]
         self._socket = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
         self._socket.bind(("127.0.0.1", 0))
@@ -46,6 +49,7 @@ class FakeResolver:
                 query = dns.message.from_wire(packet)
                 name = query.question[0].name.to_text()
                 self.asked[name] += 1
+                self.kinds.append((query.question[0].rdtype, is_self_check(packet)))
                 if name not in self.silent:
                     self._socket.sendto(self._reply(query, name).to_wire(), client)
 

@@ -1,13 +1,16 @@
 """Tests finding a zone's other name servers and querying their DNSKEY records."""
 
+import asyncio
 from dataclasses import replace
 from pathlib import Path
 
 import pytest
 from support.servers.fake_resolver import fake_resolver
+from support.waiting import until
 from support.worlds.signing import make_key
 
 from rrdns.config.files.loader import load
+from rrdns.dns.query import FLAGS_SELF_CHECK
 from rrdns.features.dnssec.peer_key_lookup import (
     PeerKeyQuery,
     peer_key_query,
@@ -151,3 +154,22 @@ def test_a_listed_domain_with_a_zone_does_not_stand_for_its_profile(tmp_path: Pa
     names = ZONE, from_text("a.test")
     config = replace(config, domains=dict.fromkeys(names, config.profiles["default"]))
     assert peer_key_query(config, "default").apex == from_text("a.test")
+
+
+@pytest.mark.parametrize(("zones", "self_checks"), [(20, 20), (21, 0)])
+async def test_only_a_small_batch_is_sent_as_self_checks(zones, self_checks):
+    with fake_resolver() as server:
+        queries = (PeerKeyQuery(ZONE, (server.endpoint,)) for _ in range(zones))
+        await query_peer_keys(queries, 60, flags=FLAGS_SELF_CHECK)
+    assert sum(is_self_check for _, is_self_check in server.kinds) == self_checks
+
+
+async def test_a_dropped_self_check_is_repeated_as_an_ordinary_query():
+    with fake_resolver() as server:
+        server.silent.add("example.com.")
+        queries = [PeerKeyQuery(ZONE, (server.endpoint,))]
+        asking = asyncio.create_task(query_peer_keys(queries, 60, flags=FLAGS_SELF_CHECK))
+        await until(lambda: len(server.kinds) > 1, "the second try")
+        server.silent.clear()
+        await asking
+    assert [is_self_check for _, is_self_check in server.kinds[:2]] == [True, False]
