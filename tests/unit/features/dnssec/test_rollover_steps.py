@@ -11,6 +11,7 @@ from support.waiting import until
 from support.worlds.signing import make_key
 
 from rrdns.features.dnssec import (
+    cli_key_check,
     first_keys,
     parent_watch,
     peer_key_lookup,
@@ -20,10 +21,13 @@ from rrdns.features.dnssec import (
     service,
 )
 from rrdns.features.dnssec.key_directory import KeyDirectory, KeyFileError
-from rrdns.features.dnssec.rollover import UnsafeError, begin_roll
+from rrdns.features.dnssec.keys import Timing
+from rrdns.features.dnssec.rollover import UnsafeError, begin_roll, with_times
 from rrdns.features.dnssec.rollover_service import Rollovers
+from rrdns.features.dnssec.store import SignedFile
 from rrdns.model.names import from_text
-from rrdns.model.rrtypes import CDS
+from rrdns.model.rrtypes import CDS, DNSKEY, DS
+from rrdns.store.guard import guard
 
 NAME, PROFILE, HOUR, DAY = "example.com", "profile:default", 3600, 86400
 CUSTOMERS = """\
@@ -84,7 +88,8 @@ async def world(tmp_path, monkeypatch):
             clock = SimpleNamespace(time=lambda: stage.now, monotonic=lambda: stage.now)
             for module in (parent_watch, rollover_peers, rollover_service, rollover_steps, service):
                 monkeypatch.setattr(module, "time", clock)
-            monkeypatch.setattr(first_keys, "time", clock)
+            for module in (first_keys, cli_key_check):
+                monkeypatch.setattr(module, "time", clock)
             for module in (parent_watch, rollover_peers):
                 monkeypatch.setattr(module, "_FAST_POLL_SECONDS", 0.02)
             for module, name, value in (
@@ -336,3 +341,120 @@ async def test_a_profile_waits_for_the_ttl_of_its_hosted_zones(world, ttl, days)
     for after, state in ((days * DAY - HOUR, "new key"), (3 * HOUR, "new DS")):
         await world.restart(after=after)
         assert [world.report(name)["state"] for name in (PROFILE, "hosted.test")] == [state] * 2
+
+
+async def finish_rollover(world, name=NAME):
+    """Roll a key to the end, and return the files of the new key."""
+    await world.restart(polls=False)
+    await world.restart(after=DAY, polls=False)
+    before = world.files()
+    await world.rolling.roll(name)
+    await world.restart(after=DAY, polls=False)
+    await world.rolling.roll(name, ds_seen=True)
+    await world.restart(after=2 * DAY, polls=False)
+    assert world.report(name)["state"] == "signed"
+    return sorted({*world.files()} - {*before})
+
+
+def key_warnings(world):
+    problems = cli_key_check.about_keys(str(world.path), world.publisher.config)
+    return " ".join(each.message for each in problems)
+
+
+@pytest.mark.parametrize(
+    ("name", "holder"), [(NAME, ZONE), (PROFILE, "default")], ids=["zone", "profile"]
+)
+async def test_a_key_that_is_lost_after_a_rollover_is_missing(world, name, holder):
+    world.configure(CUSTOMERS.replace(', zone_files: "*.zone"', ""))
+    lost = {file: file.read_bytes() for file in await finish_rollover(world, name)}
+    for file in lost:
+        file.unlink()
+    missing = f"the key of {name} is missing"
+    await world.signing.renew()
+    assert holder in world.publisher.table.snapshot.signed
+    assert missing in " ".join(world.signing.current.troubles)
+    # The second restart shows that a server without the key still remembers it.
+    for _ in range(2):
+        await world.restart(polls=False)
+        assert world.publisher.table.snapshot.withheld == {holder}
+        assert missing in " ".join(world.signing.current.troubles)
+        assert missing in key_warnings(world)
+    for file, content in lost.items():
+        file.write_bytes(content)
+    await world.signing.renew()
+    assert holder in world.publisher.table.snapshot.signed
+
+
+@pytest.mark.parametrize("is_new_tag_higher", [True, False])
+async def test_the_new_key_is_known_although_both_began_in_one_second(world, is_new_tag_higher):
+    keys = (make_key(ZONE, Timing(created=n, publish=1, activate=1)) for n in (1, 2))
+    old, new = sorted(keys, key=lambda key: key.tag, reverse=not is_new_tag_higher)
+    for key in (with_times(old, sync_delete=2, inactive=3, delete=3), new):
+        KeyDirectory(world.directory / "keys").write(key)
+    await world.restart(polls=False)
+    await world.stack.aclose()
+    assert SignedFile(world.directory).load().newest == {ZONE: new.tag}
+
+
+async def test_the_newest_key_is_remembered_when_the_file_is_replaced(world):
+    new, _ = await finish_rollover(world)
+    file = SignedFile(world.directory)
+    await until(lambda: file.load().newest, "the saved tag")
+    for each in (new, new.with_suffix(".private")):
+        each.unlink()
+    file.path.write_text('{"format": 1, "signed": []}')
+    await guard(file.path).reread()
+    assert "is missing" in " ".join(world.signing.current.troubles)
+
+
+@pytest.mark.parametrize("is_cancelled", [True, False])
+async def test_a_withdrawal_after_a_rollover_ends(world, is_cancelled):
+    await world.restart(polls=False)
+    backup = {file: file.read_bytes() for file in world.files()}
+    new_files = await finish_rollover(world)
+    if is_cancelled:
+        for file in new_files:
+            file.unlink()
+        for file, content in backup.items():
+            file.write_bytes(content)
+        await world.restart(polls=False)
+    await world.rolling.withdraw(NAME)
+    await world.rolling.withdraw(NAME, ds_gone=True)
+    for _ in range(2):
+        await world.restart(after=2 * DAY, polls=False)
+        assert (world.signing.current.ended, world.signing.current.troubles) == ((ZONE,), ())
+        assert key_warnings(world) == ""
+
+
+async def test_the_status_says_when_its_ds_result_is_old(world):
+    await world.restart()
+    world.publish({NAME: world.ds()})
+    world.configure(has_resolver=True)
+    await world.restart()
+    await until(lambda: world.report()["parent"]["state"] == "match")
+    assert "why" not in world.report()["parent"]
+    world.resolver.failing.add("example.com.")
+    world.now += 2 * HOUR
+    world.rolling.looking.wake.set()
+    await until(lambda: "why" in world.report()["parent"])
+    assert world.report()["parent"]["why"].startswith("that was 2h ago, and now ")
+    world.resolver.failing.clear()
+    world.rolling.looking.wake.set()
+    await until(lambda: "why" not in world.report()["parent"])
+
+
+async def test_only_the_queries_for_a_first_key_count_as_real_ones(world):
+    child = "sub.example.com"
+    more = f"  {child}: {{dnssec: true, nameservers: {{ns1.example.com.: []}}}}\n"
+    world.configure(more, has_peer=True)
+    await world.restart(polls=False)
+    assert set(world.peer.kinds) == {(DNSKEY, False)}
+    await world.rolling.withdraw(child)
+    for rrtype, ask in (
+        (DNSKEY, lambda: world.rolling.other_keys(NAME)),
+        (DNSKEY, lambda: world.rolling._steps.peers.poll([ZONE])),
+        (DS, lambda: world.rolling.looking.recheck(from_text(child))),
+    ):
+        world.peer.kinds.clear()
+        await ask()
+        assert world.peer.kinds[0] == (rrtype, True)
