@@ -122,3 +122,11 @@ def test_an_unchecked_address_does_not_wait_for_another_unchecked_one():
     key = host.members[1].target.key
     healths[key] = healths[key]._replace(is_pending=True)
     assert numbers(select(host, healths)[Family.IPV6]) == "12"
+
+
+def test_an_unchecked_address_says_why_it_follows_its_node_out():
+    choices = select(*situation("u a p", "l l l"))[Family.IPV6].choices
+    assert [each.why for each in choices[1:]] == [
+        "drained by its agent",
+        "has yet to pass its checks",
+    ]
