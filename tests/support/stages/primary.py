@@ -41,11 +41,11 @@ class Scripted:
     def __init__(self, answers: Answers) -> None:
         self.answers = answers
         self.asked: list[str] = []
-        self.port = 0
+        self.address, self.port = "", 0
 
     def at(self, key: TsigKey | None = None) -> Primary:
         """Return the `Primary` setting that points rrdns at this server."""
-        return Primary("127.0.0.1", self.port, key)
+        return Primary(self.address, self.port, key)
 
     async def talk(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         try:
@@ -99,11 +99,11 @@ def signed(
 
 
 @asynccontextmanager
-async def scripted(answers: Answers) -> AsyncIterator[Scripted]:
+async def scripted(answers: Answers, address: str = "127.0.0.1") -> AsyncIterator[Scripted]:
     """Run a primary on loopback."""
     primary = Scripted(answers)
-    server = await asyncio.start_server(accepting(primary.talk), "127.0.0.1", 0)
-    primary.port = server.sockets[0].getsockname()[1]
+    server = await asyncio.start_server(accepting(primary.talk), address, 0)
+    primary.address, primary.port = server.sockets[0].getsockname()
     try:
         yield primary
     finally:
