@@ -424,6 +424,7 @@ async def test_a_withdrawal_after_a_rollover_ends(world, is_cancelled):
         await world.restart(after=2 * DAY, polls=False)
         assert (world.signing.current.ended, world.signing.current.troubles) == ((ZONE,), ())
         assert key_warnings(world) == ""
+    assert SignedFile(world.directory).load().newest == {}
 
 
 async def test_the_status_says_when_its_ds_result_is_old(world):
