@@ -114,6 +114,7 @@ LINES = {
     "digests that are cut off": "a TLSA 3 1 1 abcd\nb SMIMEA 3 1 2 ab\n",
     "the same SOA": "@ SOA ns1.panel.test. root.panel.test. 7 7200 900 1209600 300\n",
     "$GENERATE": '$GENERATE 9-11 h${0,3,x} MX "10 m${1,4,n}"\n$GENERATE 1-2 t$ TXT "a $"\n',
+    "no name after $GENERATE": "$GENERATE 1-2 h$ A 192.0.2.$\n MX 10 mail\n",
     "texts": 'a TXT v=DKIM1; k=rsa\nb TXT one two "three four"\nc TXT "a\\"b\\;c\\065"\n',
     "an old type": "a MB b\n*.c SRV 0 0 1 d\n",
     "$DATE": "$DATE 20261224163000\na A 192.0.2.1\n",

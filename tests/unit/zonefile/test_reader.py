@@ -289,6 +289,21 @@ def test_generated_and_included_records() -> None:
     assert [(each.file, each.line) for each in found.problems] == [("in-more", 1), ("in-more", 1)]
 
 
+@pytest.mark.parametrize(
+    ("lines", "owner", "errors"),
+    [
+        ("$GENERATE 1-2 n$ A 192.0.2.$", "a.test.", 0),
+        ("www A 192.0.2.9\n$GENERATE 1-2 n$ A 192.0.2.$", "www.a.test.", 0),
+        ("www A 192.0.2.9\n$ORIGIN b\n$GENERATE 1-2 n$ A 192.0.2.$", "www.a.test.", 0),
+        ("www A 192.0.2.9\n$GENERATE 255-256 n$ A 192.0.2.$", "www.a.test.", 1),
+    ],
+)
+def test_generate_does_not_change_the_inherited_owner(lines, owner, errors) -> None:
+    text = f"$TTL 60\n$ORIGIN a.test.\n@ {SOA}\n{lines}\n TXT inherited\n"
+    found = whole(text, include=lambda name, _file: (name, b""))
+    assert (to_text(found.rrsets[-1].owner), len(found.problems)) == (owner, errors)
+
+
 def test_files_that_include_each_other_end() -> None:
     found = whole("$INCLUDE f.zone\n", include=lambda _name, _file: ("f.zone", b"$INCLUDE f.zone"))
     (problem,) = found.problems
