@@ -43,10 +43,13 @@ def ask(world: Snapshot, name: str, rrtype: str = "A") -> dns.message.Message:
 
 def test_a_zone_whose_key_is_missing_is_not_answered(world: Snapshot) -> None:
     held = replace(world, signed={}, withheld=frozenset({from_text("child.test.")}))
-    for name in ("child.test.", "x.child.test.", "no.child.test.", "any.wild.test."):
+    for name in ("child.test.", "x.child.test.", "no.child.test."):
         reply = ask(held, name)
         assert (reply.rcode(), reply.flags & dns.flags.AA, reply.answer) == (2, 0, [])
     assert ask(held, "www.test.").rcode() == 0
+    reply = ask(held, "any.wild.test.")
+    assert (reply.rcode(), reply.authority) == (0, [])
+    assert list(map(str, reply.answer)) == ["any.wild.test. 300 IN CNAME x.child.test."]
 
 
 def test_in_a_referral_addresses_are_signed_but_for_glue(world: Snapshot) -> None:
