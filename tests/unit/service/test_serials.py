@@ -279,6 +279,22 @@ async def test_a_change_while_a_reload_is_prepared_is_not_lost(clock: Clock, pat
         assert server.serials() == newest
 
 
+async def test_a_reload_gets_a_newer_serial_than_a_failover_in_its_second(clock, path) -> None:
+    async with running(path) as server:
+        clock.now += 10
+        write(path, "deep", "deeper")
+        settled = server.zone_serials.settled(load(path).config, server.publisher.table.snapshot)
+        server.healths = server.all_up(but="192.0.2.11")
+        server.publisher.note_change()
+        failover, *others = server.serials()
+        assert failover == settled.zones[APEX].contents.soa.serial
+        server.publisher.config = settled
+        server.publisher._publish(server.publisher.table)
+        assert server.serials() == (failover + 1, *others)
+        served = server.publisher.table.snapshot.zones[APEX]
+        assert served.contents.rrsets == settled.zones[APEX].contents.rrsets
+
+
 async def test_a_refused_reload_forgets_no_secondary_that_is_ahead(
     clock: Clock, path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
