@@ -26,8 +26,8 @@ def explain(path: str, name: Name, rrtype: int, offline: bool, as_json: bool) ->
     """Show the answer that a query for NAME and TYPE would get from the running server, and why.
 
     Shows the zone, the host and its policy. For each address it shows whether it is in rotation,
-    and the override or health check result that decided this. With --offline, the server is not
-    contacted and no health checks run.
+    and the override or health check result that decided this. For MX, it shows this for each MX
+    name that is a host. With --offline, the server is not contacted and no health checks run.
 
     \b
     Examples: rrdns explain mx1.example.com A

@@ -1,11 +1,11 @@
 """Explains the current answer to a DNS query, as JSON."""
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from typing import Any, Final
 
 from rrdns.config.hostnames import absolute
-from rrdns.dns.explain import AddressReason, explain
+from rrdns.dns.explain import AddressReason, Explanation, explain
 from rrdns.model.conditions import Condition
 from rrdns.model.rrtypes import type_number
 from rrdns.model.targets import Check, CheckKind
@@ -15,6 +15,8 @@ from rrdns.web.node_labels import finding, pause_text, warning_texts
 from rrdns.web.status import node_entry
 from rrdns.web.view import TargetUse, View, conditions
 from rrdns.web.words import age_text, hold_end_text, left_text, result_text, tested_text, votes_text
+
+_Uses = Mapping[tuple[str, str, str], tuple[TargetUse, Condition]]
 
 _NODE_KEYS: Final = (
     "state",
@@ -42,13 +44,23 @@ def explanation(view: View, name: str | None, rrtype: str | None) -> dict[str, A
             "`name` and `type` are required, as in /api/v1/explain?name=mx1.example.com&type=A"
         )
     explained = explain(view.snapshot, absolute(name), type_number(rrtype))
-    if explained.host is None:
-        return {**explained.as_dict(), "text": explained.lines()}
-    uses = {
-        (use.node, use.role, use.target.address): (use, condition)
-        for use, condition in conditions(view).items()
-    }
     document = explained.as_dict()
+    if explained.host is not None or explained.mx_hosts:
+        uses = {
+            (use.node, use.role, use.target.address): (use, condition)
+            for use, condition in conditions(view).items()
+        }
+        explained = _with_checks(view, uses, explained, document)
+    return {**document, "text": explained.lines()}
+
+
+def _with_checks(
+    view: View, uses: _Uses, explained: Explanation, document: dict[str, Any]
+) -> Explanation:
+    """Add each address's state to `document`, and return the explanation with fuller reasons."""
+    if explained.host is None:
+        pairs = zip(explained.mx_hosts, document["mx_hosts"], strict=True)
+        return replace(explained, mx_hosts=tuple(_with_checks(view, uses, *pair) for pair in pairs))
     entries = []
     for reason, shown in zip(explained.host.addresses, document["host"]["addresses"], strict=True):
         use, condition = uses[_place(reason)]
@@ -58,8 +70,7 @@ def explanation(view: View, name: str | None, rrtype: str | None) -> dict[str, A
             entry["held_out"] = None
         shown |= {key: entry[key] for key in _NODE_KEYS}
         entries.append(replace(reason, why="; ".join(_why(use, entry, reason, view.unix_now))))
-    explained = replace(explained, host=replace(explained.host, addresses=tuple(entries)))
-    return {**document, "text": explained.lines()}
+    return replace(explained, host=replace(explained.host, addresses=tuple(entries)))
 
 
 def _place(reason: AddressReason) -> tuple[str, str, str]:

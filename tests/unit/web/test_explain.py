@@ -2,10 +2,13 @@ from dataclasses import replace
 
 import pytest
 from support.worlds.assessments import Assessed
-from support.worlds.views import UNIX_NOW, cluster, host, make_view, member
+from support.worlds.snapshots import contents
+from support.worlds.views import CUSTOMER, UNIX_NOW, cluster, host, make_view, member
 
+from rrdns.model.names import to_text
 from rrdns.model.snapshot import HostAnswer
 from rrdns.model.targets import Check, Override, Verdict
+from rrdns.model.zones import Profile
 from rrdns.selection.select import Overrides, select
 from rrdns.web.explain import explanation
 from rrdns.web.feature_status import FeatureStatus
@@ -19,7 +22,10 @@ def selected(overrides: Overrides) -> View:
     healths = {key: state.assessment for key, state in view.states.items()}
     answers = {
         (host.name, family.rrtype): HostAnswer(
-            selection, (tuple(member.target.packed for member in selection.selected),)
+            selection,
+            (tuple(each.target.packed for each in selection.selected),)
+            if selection.selected
+            else (),
         )
         for host in view.config.hosts()
         for family, selection in select(host, healths, overrides).items()
@@ -47,6 +53,19 @@ def test_each_address_of_a_host_shows_its_probes_and_its_override() -> None:
         " passed EHLO"
     )
     assert lines[1].endswith("; failing its checks for 1m; sent no greeting in time (2s ago)")
+
+
+def test_the_host_of_an_mx_name_is_explained_as_if_it_were_asked_for() -> None:
+    view = selected({("server1", None): Override(Verdict.DOWN, UNIX_NOW, None, "new disks")})
+    profile = Profile("default", contents("@ MX 10 mx2.example.com.", "any."))
+    view = replace(view, snapshot=replace(view.snapshot, domains={CUSTOMER: profile}))
+    mx, alone = (
+        explanation(view, to_text(CUSTOMER), "MX"),
+        explanation(view, "mx2.example.com", "A"),
+    )
+    assert mx["text"][-2:] == alone.pop("text")[2:4]
+    assert "passing its checks" in mx["text"][-1]
+    assert mx["mx_hosts"] == [alone]
 
 
 def test_an_override_without_an_end_and_a_target_that_was_not_probed() -> None:
