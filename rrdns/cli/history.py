@@ -39,8 +39,8 @@ def _validate_since(_ctx: click.Context, _parameter: click.Parameter, text: str)
 def history(path: str, node: str | None, since: str, as_json: bool) -> None:
     """List the outages, drains, resets and fail-open periods of the last 30 days, oldest first.
 
-    NODE limits the list to one node or MX host. Periods in which this server was not running are
-    listed as "no data".
+    NODE limits the list to one node or MX host; an address stands for its node. Periods in which
+    this server was not running are listed as "no data".
 
     \b
     Examples: rrdns history --since 24h

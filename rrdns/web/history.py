@@ -1,9 +1,10 @@
 """The JSON of `/api/v1/history`, and the text for its entries; see docs/api.md."""
 
 import time
-from collections.abc import Mapping
+from collections.abc import Mapping, Set
 from contextlib import suppress
 from datetime import UTC, datetime
+from ipaddress import ip_address
 from typing import Any
 
 from rrdns.config.document import Scalar
@@ -28,18 +29,31 @@ def reply(view: View, since: str | None, node: str | None) -> Reply:
         start = 0.0 if since is None else parse_since(since, view.unix_now)
     except ValueError as error:
         return error_reply(400, error)
-    if node is not None and not _is_known(view, node):
+    if node is None:
+        return json_reply(document(view.history, view.unix_now, start))
+    names = _names_for(view, node)
+    if not _is_known(view, names):
         return error_reply(
-            404, f"no node or MX host named {node!r} is configured or in the history"
+            404, f"no node, address or MX host named {node!r} is configured or in the history"
         )
-    return json_reply(document(view.history, view.unix_now, start, node))
+    return json_reply(document(view.history, view.unix_now, start, names))
 
 
-def _is_known(view: View, name: str) -> bool:
+def _names_for(view: View, name: str) -> set[str]:
+    """Return the name; for an address, its usual spelling and the nodes that have it now."""
+    try:
+        address = str(ip_address(name))
+    except ValueError:
+        return {name}
+    members = (member for host in view.config.hosts() for member in host.members)
+    return {name, address} | {each.node for each in members if each.target.address == address}
+
+
+def _is_known(view: View, names: Set[str]) -> bool:
     return (
-        any(node.name == name for node in view.config.nodes)
-        or any(to_text(host.name) == _host_name(name) for host in view.config.hosts())
-        or any(_concerns(event, name) for event in view.history.events)
+        any(node.name in names for node in view.config.nodes)
+        or any(to_text(host.name) in map(_host_name, names) for host in view.config.hosts())
+        or any(_concerns(event, names) for event in view.history.events)
     )
 
 
@@ -59,23 +73,27 @@ def parse_since(text: str, now: float) -> float:
     return moment.replace(tzinfo=moment.tzinfo or UTC).timestamp()
 
 
-def document(history: History, now: float, since: float = 0.0, node: str | None = None) -> Document:
-    """Return the events since a time as JSON; `node` limits them to one node or MX host."""
+def document(
+    history: History, now: float, since: float = 0.0, names: Set[str] | None = None
+) -> Document:
+    """Return the events since a time as JSON; `names` limits them to nodes, addresses or hosts."""
     since = max(since, now - RETENTION_SECONDS)
     events, gaps = [], []
     for event in history.between(since, now):
         if event.subject.kind is Kind.NOT_RUNNING:
             gaps.append(entry(event, now))
-        elif node is None or _concerns(event, node):
+        elif names is None or _concerns(event, names):
             events.append(entry(event, now))
     complete_since = now if history.complete_since is None else history.complete_since
     return {"since": max(since, complete_since), "now": now, "events": events, "gaps": gaps}
 
 
-def _concerns(event: Event, name: str) -> bool:
-    """Return whether an event is about the node or the MX host with this name."""
+def _concerns(event: Event, names: Set[str]) -> bool:
+    """Return whether an event is about one of these nodes, addresses or MX hosts."""
     _, place, host, _ = event.subject
-    return place.node == name if place else host == _host_name(name)
+    if place is None:
+        return any(host == _host_name(name) for name in names)
+    return place.node in names or place.address in names
 
 
 def _host_name(name: str) -> str:
