@@ -18,6 +18,7 @@ from rrdns.model.zones import RRset
 from rrdns.zonefile.records_file import parse_zone_file
 
 APEX = from_text("example.com.")
+ONE = "@ MX 10 mx1\nmx1 A 192.0.2.9\n"
 
 
 def imported_zone(text: str) -> ImportedZone:
@@ -74,6 +75,14 @@ def _addresses(*names: str) -> str:
         ("@ MX 10 mail\nmail A 192.0.2.9\n" + _addresses("mxtoolbox"), "mail", "mxtoolbox"),
         (_addresses("mx", "www"), "mx", "www"),
         ("www A 192.0.2.1\n", "", ""),
+        # The MX host of a subdomain counts only if it looks like a name of the cluster.
+        (ONE + "desk MX 5 desk\ndesk A 192.0.2.8\n", "mx1", "desk"),
+        (ONE + "desk MX 5 desk\ndesk A 192.0.2.9\n", "mx1", "desk"),
+        (ONE + "desk MX 5 mail\n" + _addresses("mail"), "mx1", "mail"),
+        (ONE + "desk MX 20 mx3\nmx3 A 192.0.2.8\n", "mx1", "mx3"),
+        (ONE + "desk MX 20 mx3\nmx3 A 192.0.2.9\n", "mx1 mx3", ""),
+        ("@ MX 10 mx.other.test.\ndesk MX 5 desk\n" + _addresses("desk"), "", "desk"),
+        ("@ MX 10 mx.other.test.\nfilter MX 5 mx1\nmx1 A 192.0.2.9\n", "mx1", ""),
     ],
 )
 def test_hosts_with_several_addresses_are_likely_filters(
