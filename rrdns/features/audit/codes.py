@@ -28,6 +28,7 @@ class Code(StrEnum):
     NS_MISSING = "ns-missing"
     SPF_BROKEN = "spf-broken"
     SPF = "spf"
+    MTA_STS_UNREADABLE = "mta-sts-unreadable"
     DS_MISSING = "ds-missing"
     TTL = "ttl"
     BYPASS = "bypass"

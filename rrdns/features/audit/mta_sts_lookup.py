@@ -1,13 +1,12 @@
 """Fetches MTA-STS policies (RFC 8461): the announcing TXT record, then the file by HTTPS."""
 
 import asyncio
-import contextlib
 import re
 import socket
 from typing import TYPE_CHECKING
 
 from rrdns.dns.client.resolver import DnsClient
-from rrdns.features.audit.observed import StsPolicy
+from rrdns.features.audit.observed import StsFailure, StsPolicy
 from rrdns.model.names import Name, from_text, to_text
 
 if TYPE_CHECKING:
@@ -34,19 +33,23 @@ class Policies:
         if self._session is not None:
             await self._session.close()
 
-    async def find(self, domain: Name) -> StsPolicy | None:
-        """Return a domain's MTA-STS policy, or None if it has none that a sender could read."""
+    async def find(self, domain: Name) -> StsPolicy | StsFailure | None:
+        """Return a domain's MTA-STS policy or why it is unknown; None if it announces none."""
         texts = await self._dns_client.texts(b"\x08_mta-sts" + domain)
+        if texts is None:
+            return StsFailure("the lookup of the TXT record fails")
         # Senders ignore the policy if there are several TXT records or no id (RFC 8461, section
         # 3.1).
-        announcements = [text for text in texts or () if _ANNOUNCEMENT.match(text)]
+        announcements = [text for text in texts if _ANNOUNCEMENT.match(text)]
         if len(announcements) != 1 or not _ID.search(announcements[0]):
             return None
         async with self._at_once:
             text = await self._fetch(to_text(b"\x07mta-sts" + domain).removesuffix("."))
-        return None if text is None else parse_policy(text)
+        if isinstance(text, StsFailure):
+            return text
+        return parse_policy(text) or StsFailure("the file is not a valid policy")
 
-    async def _fetch(self, host: str) -> str | None:
+    async def _fetch(self, host: str) -> str | StsFailure:
         import aiohttp
 
         from rrdns.features.domain_sources.http_client import request_options, tls_context
@@ -57,16 +60,24 @@ class Policies:
                     resolver=_resolver(self._dns_client), ssl=tls_context()
                 ),
                 timeout=aiohttp.ClientTimeout(total=_TIMEOUT_SECONDS),
-                raise_for_status=True,
             )
         # Senders must not follow redirects (RFC 8461, section 3.3).
         url = f"https://{host}/.well-known/mta-sts.txt"
-        with contextlib.suppress(aiohttp.ClientError, TimeoutError, OSError, ValueError):
+        try:
             async with self._session.get(**request_options(url, context=True)) as response:
                 # Senders accept only text/plain (RFC 8461, section 3.2).
-                if response.status == 200 and response.content_type == "text/plain":
-                    return await _text(response.content)
-        return None
+                if response.status != 200 or response.content_type != "text/plain":
+                    return StsFailure(f"HTTP status {response.status}, {response.content_type}")
+                text = await _text(response.content)
+        except (aiohttp.ClientError, TimeoutError, OSError, ValueError) as error:
+            return StsFailure(_reason(error))
+        return StsFailure("the file is too large") if text is None else text
+
+
+def _reason(error: Exception) -> str:
+    """Return why a request failed. The error's whole text may include a proxy's password."""
+    cause = getattr(error, "certificate_error", None) or getattr(error, "os_error", error)
+    return getattr(cause, "strerror", None) or type(cause).__name__
 
 
 async def _text(stream: "aiohttp.StreamReader") -> str | None:
@@ -107,7 +118,7 @@ def _resolver(dns_client: DnsClient) -> "aiohttp.abc.AbstractResolver":
         ) -> list[ResolveResult]:
             addresses = await dns_client.addresses(from_text(host))
             if not addresses:
-                raise OSError(f"{host} has no address")
+                raise OSError(None, f"{host} has no address")
             return [
                 ResolveResult(
                     hostname=host,

@@ -49,6 +49,13 @@ class StsPolicy:
 
 
 @dataclass(frozen=True, slots=True)
+class StsFailure:
+    """Why a domain's MTA-STS policy could not be read."""
+
+    reason: str
+
+
+@dataclass(frozen=True, slots=True)
 class Observed:
     """The public DNS data of one domain.
 
@@ -76,6 +83,6 @@ class Observed:
     ds: tuple[bytes, ...] = ()
     dnskeys: tuple[bytes, ...] | None = ()
     spf: SpfRecord | None = None
-    sts: StsPolicy | None = None
+    sts: StsPolicy | StsFailure | None = None
     unresolved: Mapping[Name, str] = field(default_factory=dict)
     unresolved_nameservers: tuple[Name, ...] = ()

@@ -4,7 +4,7 @@ from collections.abc import Iterator
 
 from rrdns.features.audit.codes import Code, Finding, shown
 from rrdns.features.audit.expected import Expected
-from rrdns.features.audit.observed import Observed, SpfRecord, StsPolicy
+from rrdns.features.audit.observed import Observed, SpfRecord, StsFailure, StsPolicy
 from rrdns.model.names import Name, from_text
 from rrdns.model.spf import MAX_LOOKUPS
 
@@ -30,12 +30,21 @@ def judge_policies(
 ) -> Iterator[Finding]:
     """Yield findings about a domain's MTA-STS policy, SPF record and MX TTL."""
     name = shown(domain)
-    if observed.sts is not None and observed.sts.mode != "none" and not expected.takes_no_mail:
-        left_out = [each for each in expected.mx if not allows(observed.sts, each.name)]
+    sts = None if expected.takes_no_mail else observed.sts
+    if isinstance(sts, StsFailure):
+        text = (
+            f"We could not read an MTA-STS policy for {name}, so we cannot tell whether one blocks"
+            f" our MX hosts. Check the TXT record at _mta-sts.{name}, and"
+            f" https://mta-sts.{name}/.well-known/mta-sts.txt. If both work elsewhere, the filter's"
+            " operator has to check the audit's access to port 443."
+        )
+        yield Finding(Code.MTA_STS_UNREADABLE, text, sts.reason)
+    elif sts is not None and sts.mode != "none":
+        left_out = [each for each in expected.mx if not allows(sts, each.name)]
         if left_out:
             # In testing mode senders still deliver, and only report the failure (RFC 8461, section
             # 5).
-            is_enforced = observed.sts.mode == "enforce"
+            is_enforced = sts.mode == "enforce"
             do_not = "do not" if is_enforced else "would not, in enforce mode,"
             text = (
                 f"The MTA-STS policy of {name} does not allow all of our MX hosts, so senders"
@@ -43,7 +52,7 @@ def judge_policies(
                 " its TXT record: " + ", ".join(f"mx: {shown(each.name)}" for each in left_out)
             )
             stops = is_enforced and len(left_out) == len(expected.mx)
-            seen = ", ".join(f"mx: {pattern}" for pattern in observed.sts.patterns) or "no mx"
+            seen = ", ".join(f"mx: {pattern}" for pattern in sts.patterns) or "no mx"
             yield Finding(Code.MTA_STS, text, seen, is_harmless_yet=not stops)
     if observed.spf is not None:
         # A domain that accepts no mail sends none through our servers, so it needs no include.

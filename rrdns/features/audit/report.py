@@ -2,7 +2,7 @@
 
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any
 
 from rrdns.features.audit.codes import RANKS, Finding
@@ -70,6 +70,11 @@ class Report:
     domains_with_findings: int
     counts: Mapping[str, int]
     entries: Sequence[Document]
+
+    def with_all_counts(self) -> "Report":
+        """Return the report, with each code that `counts` lacks counted from the entries."""
+        counts = {**summary(self.entries), **self.counts}
+        return replace(self, counts={code: counts[code] for code in RANKS if code in counts})
 
 
 class Collector:

@@ -1,14 +1,15 @@
 import asyncio
 
 import pytest
-from aiohttp import StreamReader
+from aiohttp import StreamReader, web
 from aiohttp.base_protocol import BaseProtocol
+from aiohttp.test_utils import RawTestServer
 from support.servers.fake_resolver import fake_resolver
 
 from rrdns.dns.client.resolver import DnsClient
 from rrdns.features.audit import mta_sts_lookup as policies
 from rrdns.features.audit.mta_sts_lookup import parse_policy
-from rrdns.features.audit.observed import StsPolicy
+from rrdns.features.audit.observed import StsFailure, StsPolicy
 from rrdns.model.names import from_text
 
 
@@ -79,3 +80,42 @@ async def test_senders_look_for_a_policy_that_is_announced_once(monkeypatch, rec
             from_text("shop.test")
         )
     assert found == (StsPolicy("none", ()) if counts else None)
+
+
+async def _find(*, is_failing: bool = False) -> StsPolicy | StsFailure | None:
+    with fake_resolver('_mta-sts.shop.test. 60 TXT "v=STSv1; id=1"') as resolver:
+        if is_failing:
+            resolver.failing.add("_mta-sts.shop.test.")
+        finder = policies.Policies(DnsClient(resolver.endpoint, 1000))
+        try:
+            return await finder.find(from_text("shop.test"))
+        finally:
+            await finder.close()
+
+
+async def test_a_failed_lookup_is_not_taken_for_no_policy():
+    assert await _find(is_failing=True) == StsFailure("the lookup of the TXT record fails")
+    assert await _find() == StsFailure("mta-sts.shop.test has no address")
+
+
+@pytest.mark.parametrize(
+    ("status", "kind", "text", "reason"),
+    [
+        (404, "text/plain", "", "HTTP status 404, text/plain"),
+        (200, "text/html", "", "HTTP status 200, text/html"),
+        (200, "text/plain", "parked", "the file is not a valid policy"),
+        pytest.param(200, "text/plain", "x" * 70_000, "the file is too large", id="large"),
+    ],
+)
+async def test_a_useless_response_is_not_taken_for_no_policy(
+    monkeypatch, status, kind, text, reason
+):
+    async def respond(_):
+        return web.Response(status=status, content_type=kind, text=text)
+
+    async with RawTestServer(respond) as server:
+        monkeypatch.setattr(
+            "rrdns.features.domain_sources.http_client.request_options",
+            lambda *_, **__: {"url": server.make_url("/")},
+        )
+        assert await _find() == StsFailure(reason)

@@ -5,7 +5,7 @@ import pytest
 from rrdns.features.audit.codes import Code
 from rrdns.features.audit.expected import Exchange, Expected
 from rrdns.features.audit.findings import judge
-from rrdns.features.audit.observed import Observed, Outcome, SpfRecord, StsPolicy
+from rrdns.features.audit.observed import Observed, Outcome, SpfRecord, StsFailure, StsPolicy
 from rrdns.features.audit.policies import allows
 from rrdns.model.errors import Severity
 from rrdns.model.names import ROOT, from_text
@@ -37,6 +37,7 @@ def codes(observed, expected=EXPECTED, spf=None):
         (StsPolicy("testing", ("*.com", "mail.customer.test")), ["mta-sts"]),
         (StsPolicy("enforce", ()), ["mta-sts"]),
         (StsPolicy("none", ()), []),
+        (StsFailure("HTTP status 404"), ["mta-sts-unreadable"]),
     ],
 )
 def test_an_mta_sts_policy_has_to_allow_all_of_ours(policy: StsPolicy, found: list[str]) -> None:

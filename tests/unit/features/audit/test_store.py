@@ -1,3 +1,4 @@
+import json
 from pathlib import Path
 
 import pytest
@@ -22,3 +23,12 @@ def test_a_broken_file_is_reported_and_left_out(
     (tmp_path / "audit.json").write_text(content)
     assert AuditFile(tmp_path).load() is None
     assert "event=restore_failed" in caplog.text
+
+
+def test_the_saved_counts_have_only_codes_that_the_last_release_knows(tmp_path: Path) -> None:
+    entries = [{"domain": "a.test", "findings": [{"code": "mta-sts-unreadable"}, {"code": "ttl"}]}]
+    report = Report(1.0, 2.0, 10, 5, {"mta-sts-unreadable": 1, "ttl": 5}, entries)
+    file = AuditFile(tmp_path)
+    file.save(report)
+    assert json.loads(file.path.read_text())["counts"] == {"ttl": 5}
+    assert file.load() == report
