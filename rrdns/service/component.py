@@ -19,7 +19,7 @@ class Component(Protocol):
 
     A subclass defines only the methods that it needs. Unless they say otherwise, methods are called
     on the main event loop and must not block it. `status` and the methods below it are called only
-    for features, and `status` for `PendingRestart`.
+    for features, and `status` for the core components that `Service.view` lists.
     """
 
     async def start(self, stack: AsyncExitStack) -> None:  # noqa: ARG002 - for subclasses

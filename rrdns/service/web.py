@@ -12,6 +12,7 @@ from contextlib import AsyncExitStack
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, TypeVar
 
+from rrdns.dns.client.own_addresses import is_absent
 from rrdns.model.errors import StartError
 from rrdns.model.names import to_text
 from rrdns.model.settings import Config
@@ -22,6 +23,8 @@ from rrdns.process.loop_thread import EventLoopThread
 from rrdns.process.threads import run_in_thread
 from rrdns.service.component import Component
 from rrdns.service.publisher import Publisher
+from rrdns.web.concerns import Concern, Level
+from rrdns.web.feature_status import FeatureStatus
 from rrdns.web.sockets import bind_tcp, bind_unix, tcp_endpoint
 
 if TYPE_CHECKING:
@@ -49,6 +52,7 @@ class Listener:
     Importing the application would take a tenth of the startup time, and DNS does not need it.
 
     - `socket` is None while binding fails, for example because the port is in use.
+    - `trouble` says why binding fails, and is empty otherwise.
     - `bind` is retried until it succeeds.
     - `run_there` runs a coroutine on the event loop that serves this listener.
     """
@@ -61,6 +65,7 @@ class Listener:
         run_there: Callable[[Coroutine[Any, Any, Any]], Awaitable[Any]] = _run_here,
     ) -> None:
         self.socket: socket.socket | None = None
+        self.trouble = ""
         self._what = what
         self._bind = bind
         self._serve = serve
@@ -69,7 +74,6 @@ class Listener:
         # The first request imports the web application, which opens files. Reserve descriptors for
         # that, in case the server has run out of them.
         self._for_loading = Reserve(_LOADING_DESCRIPTORS)
-        self._trouble = ""
 
     def start(self, stack: AsyncExitStack) -> None:
         """Bind the socket and start waiting for the first client; `stack` gets the cleanup."""
@@ -105,10 +109,11 @@ class Listener:
         try:
             self.socket = self._bind()
         except StartError as error:
-            if str(error) != self._trouble:
-                self._trouble = str(error)
+            if str(error) != self.trouble:
+                self.trouble = str(error)
                 _log.error("event=not_listening what=%s: %s", self._what, error)
             return False
+        self.trouble = ""
         return True
 
     async def _close(self) -> None:
@@ -149,6 +154,8 @@ class Pages(Component):
     def __init__(self, publisher: Publisher, backend: "Backend") -> None:
         self._publisher = publisher
         self._backend = backend
+        # A change of `server.http` needs a restart, also while binding is retried.
+        self._endpoint = publisher.config.server.http
         # HTTP has its own event loop, so that it can report a hung main loop.
         self._loop_thread = EventLoopThread("http", lambda _: None)
         self._listening = Listener("http", self._bind, self._serve, self._loop_thread.run)
@@ -158,7 +165,7 @@ class Pages(Component):
 
     async def start(self, stack: AsyncExitStack) -> None:
         """Start the HTTP listener, if `server.http` is set."""
-        if self._publisher.config.server.http is not None:
+        if self._endpoint is not None:
             self._host_name = HeloName()
             self._main = asyncio.get_running_loop()
             await self._loop_thread.start()
@@ -168,15 +175,23 @@ class Pages(Component):
     @property
     def where(self) -> str:
         """The HTTP listener's address as text, or ``off`` or ``unavailable``."""
-        if self._publisher.config.server.http is None:
+        if self._endpoint is None:
             return "off"
         sock = self._listening.socket
         return "unavailable" if sock is None else str(tcp_endpoint(sock))
 
+    def status(self) -> FeatureStatus:
+        """Return a concern while the HTTP port cannot be opened."""
+        if self._endpoint is None or not self._listening.trouble:
+            return FeatureStatus()
+        # A standby lacks its floating address on purpose.
+        level = Level.OK if is_absent(self._endpoint.address) else Level.WARNING
+        text = f"the metrics are not served: {self._listening.trouble}"
+        return FeatureStatus(concerns=[Concern(level, text)])
+
     def _bind(self) -> socket.socket:
-        endpoint = self._publisher.config.server.http
-        assert endpoint is not None  # noqa: S101 - checked by `start`
-        return bind_tcp(endpoint)
+        assert self._endpoint is not None  # noqa: S101 - checked by `start`
+        return bind_tcp(self._endpoint)
 
     async def _serve(self, sock: socket.socket) -> "Connections":
         await run_in_thread(_import_application)

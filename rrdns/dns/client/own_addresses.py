@@ -7,6 +7,7 @@ from contextlib import suppress
 from rrdns.model.endpoints import Endpoint
 
 _PORT = 9
+_WILDCARDS = ("0.0.0.0", "::")  # noqa: S104
 
 ONLY_THIS_ONE = (
     "this is the server's own address, so there is no peer to compare answers with: list the other"
@@ -29,8 +30,13 @@ def is_local(address: str) -> bool:
     return False
 
 
+def is_absent(address: str) -> bool:
+    """Return whether a listen address is neither a wildcard nor configured on this machine."""
+    return address not in _WILDCARDS and not is_local(address)
+
+
 def is_this_one(server: Endpoint, listen: Sequence[Endpoint]) -> bool:
     """Return whether `server` is this server, given the endpoints that it listens on."""
     ports = {each.port for each in listen if each.address == server.address}
-    every = {each.port for each in listen if each.address in ("0.0.0.0", "::")}  # noqa: S104
+    every = {each.port for each in listen if each.address in _WILDCARDS}
     return server.port in ports or (server.port in every and is_local(server.address))

@@ -19,3 +19,10 @@ async def test_sockets_are_bound_at_the_start_and_closed_at_the_end() -> None:
         assert len(pair.udp) == 2
         assert pair.tcp.fileno() >= 0
     assert [each.fileno() for each in (*pair.udp, pair.tcp)] == [-1, -1, -1]
+
+
+def test_only_a_specific_address_can_be_absent() -> None:
+    binding = Sockets(SimpleNamespace(), 1)
+    addresses = ("0.0.0.0", "::", "127.0.0.2", "192.0.2.53", "192.0.2.53", "2001:db8::53")
+    binding.bound = [SimpleNamespace(endpoint=Endpoint(each, 53)) for each in addresses]
+    assert binding.status().keys == {"absent_addresses": ["192.0.2.53", "2001:db8::53"]}
