@@ -12,6 +12,7 @@ from support.worlds.views import make_view
 from rrdns.features.alerts import messages
 from rrdns.features.delegation import service
 from rrdns.features.delegation.report import Code, Delegation, Finding, SkippedCheck
+from rrdns.model.names import from_text
 
 CONFIGURATION = """\
 nodes: {filter1: 192.0.2.11}
@@ -72,3 +73,24 @@ async def test_a_wrong_ds_record_is_shown_before_the_delegation(tmp_path, monkey
         assert monitor.status().keys["delegation"]["state"] == "pending"
         results.pop()
         await until(lambda: "DS" not in str(monitor.status().concerns))
+
+
+async def test_a_delegation_to_other_names_shows_them_and_raises_no_alert(tmp_path, monkeypatch):
+    results = [
+        Delegation("mx1.example.com", False, frozenset({from_text("dns1.example.com.")})),
+        Delegation("mx2.example.com", False),
+        LAME._replace(code=Code.NS_FOREIGN),
+    ]
+    monkeypatch.setattr(service, "check_dns", AsyncMock(return_value=results))
+    monkeypatch.setattr(service, "_BROKEN_SECONDS", 0.01)
+    publisher = SimpleNamespace(config=load_text(tmp_path, CONFIGURATION))
+    monitor = service.DelegationMonitor(publisher, SimpleNamespace(file=lambda _: None))
+    async with AsyncExitStack() as stack:
+        await monitor.start(stack)
+        await until(lambda: service.check_dns.await_count > 2)
+        status = monitor.status()
+    undelegated, elsewhere = (each.text for each in status.concerns)
+    assert undelegated.endswith("not delegated to rrdns yet, so without failover: mx2.example.com")
+    assert elsewhere.startswith("delegation: mx1.example.com: ")
+    assert "but to dns1.example.com. If those are these servers, correct" in elsewhere
+    assert status.keys["delegation"]["findings"] == []
