@@ -112,3 +112,25 @@ async def test_a_name_server_that_only_an_internal_view_lacks_is_no_finding(monk
     with fake_resolver() as resolver:
         resolver.missing = {"ns.test."}
         assert await without_address(resolver, "ns.test.") == []
+
+
+@pytest.mark.parametrize(
+    ("nameserver", "ttl_seconds", "cached"),
+    [
+        ("NS.test.", 60, []),
+        ("ns.test.", 61, ["mx1.test with a TTL above our 60 s"]),
+        ("a.provider.test.", 60, ["test with the name servers a.provider.test"]),
+    ],
+)
+async def test_the_resolver_may_still_have_the_former_records(nameserver, ttl_seconds, cached):
+    host, outside = from_text("mx1.test."), from_text("mx.outside.test.")
+    expected = Expected(
+        (ExpectedZone(from_text("test."), {from_text("ns.test."): frozenset()}, (host,)),),
+        (ExpectedMx(host, addresses=frozenset({"192.0.2.1"}), ttl_seconds=60), ExpectedMx(outside)),
+    )
+    with fake_resolver(
+        f"test. 86400 NS {nameserver}",
+        f"mx1.test. {ttl_seconds} A 192.0.2.1",
+        "mx.outside.test. 3600 A 192.0.2.2",
+    ) as resolver:
+        assert await queries.check_cache(expected, (resolver.endpoint,)) == cached

@@ -13,6 +13,9 @@ from rrdns.features.alerts import messages
 from rrdns.features.delegation import service
 from rrdns.features.delegation.report import Code, Delegation, Finding, SkippedCheck
 from rrdns.model.names import from_text
+from rrdns.web.concerns import Level
+from rrdns.web.headline import headline
+from rrdns.web.status import status
 
 CONFIGURATION = """\
 nodes: {filter1: 192.0.2.11}
@@ -88,9 +91,35 @@ async def test_a_delegation_to_other_names_shows_them_and_raises_no_alert(tmp_pa
     async with AsyncExitStack() as stack:
         await monitor.start(stack)
         await until(lambda: service.check_dns.await_count > 2)
-        status = monitor.status()
-    undelegated, elsewhere = (each.text for each in status.concerns)
+        shown = monitor.status()
+    undelegated, elsewhere = (each.text for each in shown.concerns)
     assert undelegated.endswith("not delegated to rrdns yet, so without failover: mx2.example.com")
     assert elsewhere.startswith("delegation: mx1.example.com: ")
     assert "but to dns1.example.com. If those are these servers, correct" in elsewhere
-    assert status.keys["delegation"]["findings"] == []
+    assert shown.keys["delegation"]["findings"] == []
+
+
+async def test_former_records_at_the_resolver_are_a_note_and_delay_no_finding(
+    tmp_path, monkeypatch
+):
+    results, cached = [Delegation(LAME.subject, is_ours=True)], ["the old records"]
+    monkeypatch.setattr(service, "check_dns", AsyncMock(return_value=results))
+    monkeypatch.setattr(service, "check_cache", AsyncMock(side_effect=lambda *_: list(cached)))
+    publisher = SimpleNamespace(config=load_text(tmp_path, CONFIGURATION))
+    monitor = service.DelegationMonitor(publisher, SimpleNamespace(file=lambda _: None))
+
+    def summary():
+        view = replace(make_view(), features=(monitor.status(),))
+        first = headline(status(view) | {"nodes": [], "hosts": []}, view.unix_now)
+        return monitor.status().keys["delegation"]["state"], first.level, first.advice
+
+    async with AsyncExitStack() as stack:
+        await monitor.start(stack)
+        await until(lambda: summary() == ("ok", Level.OK, "failover may not reach all senders"))
+        assert "the resolver returns the old records" in monitor.status().concerns[0].text
+        cached.clear()
+        await until(lambda: summary() == ("ok", Level.OK, "all is well"))
+        results.append(LAME)
+        service.check_cache.reset_mock()
+        await until(lambda: summary()[0] == "broken")
+        service.check_cache.assert_not_awaited()
