@@ -47,6 +47,14 @@ def test_a_finding_is_not_confirmed_from_the_same_cache_entry():
     assert suspicions(suspected, Report(), 160.0) == {}
 
 
+def test_a_foreign_address_does_not_wait_for_the_cache_entry_of_a_removed_node():
+    foreign = Finding(Code.MX_WRONG_ADDRESS, "mx1.test", "", "")
+    removed = foreign._replace(cached_seconds=3600)
+    latest = Report((foreign, removed))
+    suspected = suspicions(suspicions({}, Report((removed,)), 0.0), latest, 10.0)
+    assert foreign in confirmed((), suspected, latest, 20.0)
+
+
 def test_a_finding_stays_only_while_its_own_check_cannot_run():
     def after(subject, *codes):
         latest = Report(unchecked=(SkippedCheck(subject, "no reply", codes),))

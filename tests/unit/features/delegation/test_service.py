@@ -123,3 +123,28 @@ async def test_former_records_at_the_resolver_are_a_note_and_delay_no_finding(
         service.check_cache.reset_mock()
         await until(lambda: summary()[0] == "broken")
         service.check_cache.assert_not_awaited()
+
+
+async def test_removed_nodes_are_remembered_over_reloads_and_restarts(tmp_path, monkeypatch):
+    monkeypatch.setattr(service, "check_dns", AsyncMock(return_value=[]))
+    directory = SimpleNamespace(file=lambda kind: kind(tmp_path))
+    # Earlier releases saved no addresses.
+    (tmp_path / "delegations.json").write_text('{"format": 1, "zones": ["mx1.example.com"]}')
+
+    def with_node(address):
+        return load_text(tmp_path, CONFIGURATION.replace("192.0.2.11", address))
+
+    async def former_addresses(at_start, *reloaded):
+        monitor = service.DelegationMonitor(SimpleNamespace(config=with_node(at_start)), directory)
+        service.check_dns.reset_mock()
+        async with AsyncExitStack() as stack:
+            await monitor.start(stack)
+            for address in reloaded:
+                monitor.adopt(with_node(address))
+            await until(lambda: service.check_dns.await_count)
+        return service.check_dns.await_args.args[0].mx[0].former_addresses
+
+    first, second, third = "192.0.2.11", "192.0.2.12", "192.0.2.13"
+    assert await former_addresses(first, second, third) == {first, second}
+    assert await former_addresses("192.0.2.14") == {first, second, third}
+    assert service.DelegationsFile(tmp_path).load().zones == {"mx1.example.com"}
