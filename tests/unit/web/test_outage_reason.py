@@ -1,4 +1,4 @@
-"""Tests that the history's JSON keeps the codes of 0.3.0, and that people get sentences."""
+"""Tests that the history's JSON has the codes of a failure, and that people get sentences."""
 
 import pytest
 

@@ -65,6 +65,7 @@ def test_the_status_of_a_cluster_is_the_designs_json() -> None:
         "other_servers": [],
         "signed_zones": [],
         "state_files": [],
+        "restart_needed": [],
         "answers": {"digest": ""},
         "nodes": [
             {
