@@ -32,7 +32,12 @@ def is_local(address: str) -> bool:
 
 def is_absent(address: str) -> bool:
     """Return whether a listen address is neither a wildcard nor configured on this machine."""
-    return address not in _WILDCARDS and not is_local(address)
+    if address in _WILDCARDS or is_local(address):
+        return False
+    # Without a free descriptor, `is_local` could not tell.
+    with suppress(OSError), socket.socket():
+        return True
+    return False
 
 
 def is_this_one(server: Endpoint, listen: Sequence[Endpoint]) -> bool:

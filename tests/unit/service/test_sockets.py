@@ -3,6 +3,7 @@
 from contextlib import AsyncExitStack
 from types import SimpleNamespace
 from typing import Any
+from unittest.mock import patch
 
 from rrdns.model.endpoints import Endpoint
 from rrdns.service.sockets import Sockets
@@ -26,3 +27,5 @@ def test_only_a_specific_address_can_be_absent() -> None:
     addresses = ("0.0.0.0", "::", "127.0.0.2", "192.0.2.53", "192.0.2.53", "2001:db8::53")
     binding.bound = [SimpleNamespace(endpoint=Endpoint(each, 53)) for each in addresses]
     assert binding.status().keys == {"absent_addresses": ["192.0.2.53", "2001:db8::53"]}
+    with patch("socket.socket", side_effect=OSError("Too many open files")):
+        assert binding.status().keys == {}
