@@ -81,7 +81,11 @@ class NativeExecutor:
         Returns the reply's size (or MISS, SHORT or RESPONSE) and the buffer's contents. This is for
         tests: the exact size lets a sanitizer detect any overrun.
         """
-    def limit(self, client: bytes, packet: bytes, reply: bytes, now: int) -> bytes | None:
+    def wildcard_at(self, reply: bytes) -> int:
+        """Return the QNAME offset of the parent of the wildcard that gave a reply; 0 for none."""
+    def limit(
+        self, client: bytes, packet: bytes, reply: bytes, now: int, wildcard_at: int
+    ) -> bytes | None:
         """Rate-limit a reply: return it, a truncated one, or None; see `RateLimiter.limit`."""
     def turn(self, host: Name, rrtype: int) -> int:
         """Return and advance a host's rotation step, for answers that the responder builds."""

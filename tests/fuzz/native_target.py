@@ -48,7 +48,8 @@ class NativeTarget:
         else:
             self.hits += 1
             assert octets == reply
-            limited = self._roomy.limit(client, packet, reply, self.count // 50)
+            wildcard_at = self._roomy.wildcard_at(reply)
+            limited = self._roomy.limit(client, packet, reply, self.count // 50, wildcard_at)
             assert limited is None or len(limited) <= len(reply)
         if not self.count % _COMPARED:
             self._compare(packet, slot, client)

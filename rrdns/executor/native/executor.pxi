@@ -15,6 +15,7 @@ cdef class _Edition:
     cdef NativeLimits limits
     # Indexes of the address rotations that changed since the previous table.
     cdef list moved
+    cdef object rate_limit_keys
     cdef Arena arena
 
     def __cinit__(
@@ -26,6 +27,7 @@ cdef class _Edition:
         cdef Py_ssize_t index, place
         self.table = table
         self.limits = limits
+        self.rate_limit_keys = None if limits is None else RateLimitKeys(table.table)
         self.moved = moved_rotors(() if before is None else before.table.table.rotors, rotors)
         self.arena = Arena()
         self.raw.table = &table.raw
@@ -167,7 +169,17 @@ cdef class NativeExecutor:
         finally:
             free(buffer)
 
-    def limit(self, bytes client, bytes packet, bytes reply, int64_t now):
+    def wildcard_at(self, bytes reply):
+        # `find_entry` cannot tell: it gives up on a miss, often before it has met the wildcard.
+        cdef object keys = (<_Edition> self._editions[-1]).rate_limit_keys
+        cdef const uint8_t *octets = reply
+        cdef uint32_t end = end_of_name(octets, HEADER, len(reply))
+        if keys is None or end == 0 or is_negative(octets):
+            return 0
+        wildcard = keys.wildcard_of(reply[HEADER:end].lower())
+        return 0 if wildcard is None else end - HEADER - len(wildcard[2:])
+
+    def limit(self, bytes client, bytes packet, bytes reply, int64_t now, uint32_t wildcard_at):
         cdef uint8_t *buffer
         cdef uint32_t size
         check_asker(0, client)
@@ -175,10 +187,7 @@ cdef class NativeExecutor:
             raise ValueError("a reply has a header")
         read_packet(self.state, &self.state.own, packet, len(packet))
         self.state.asked = &self.state.own
-        memset(&self.state.hit, 0, sizeof(hit_t))
-        if self.state.own.code == 0:
-            # The responder made this reply; look the name up only to get its rate-limit key.
-            find_entry(self.state.edition.table, &self.state.own, &self.state.hit)
+        self.state.hit.wildcard_at = wildcard_at
         buffer = copy_of(reply, len(reply))
         size = limit_reply(
             self.state, buffer, len(reply), <const uint8_t *> client, len(client), now

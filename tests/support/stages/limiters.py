@@ -40,7 +40,9 @@ class NativeLimiter:
 
     def limit(self, client: bytes, packet: bytes, reply: bytes, now: int) -> bytes | None:
         """Return the reply to send after rate limiting, or None to drop it."""
-        limited = self._executor.limit(client, packet, reply, now)
+        limited = self._executor.limit(
+            client, packet, reply, now, self._executor.wildcard_at(reply)
+        )
         self._counts.clear()
         self._counts.update(self._executor.limited())
         return limited

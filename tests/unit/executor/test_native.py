@@ -228,7 +228,7 @@ def test_the_client_argument_is_validated(slot: int, client: bytes) -> None:
     with pytest.raises(ValueError, match="room for its packet"):
         executor.execute_within(bytes(20), 19, 0)
     with pytest.raises(ValueError, match="a reply has a header"):
-        executor.limit(bytes(4), make_query(MX1), bytes(11), 1)
+        executor.limit(bytes(4), make_query(MX1), bytes(11), 1, 0)
 
 
 def changed(entry: Entry, **changes: Any) -> Table:
@@ -269,7 +269,7 @@ def test_limits_come_and_go_with_the_tables() -> None:
     reply = expected(packet, SNAPSHOT)
 
     def passed() -> int:
-        return sum(executor.limit(bytes(4), packet, reply, 1) is not None for _ in range(10))
+        return sum(executor.limit(bytes(4), packet, reply, 1, 0) is not None for _ in range(10))
 
     assert passed() == 10
     executor.limit_to(NativeLimits(3, 0))

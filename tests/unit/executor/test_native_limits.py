@@ -2,11 +2,12 @@
 
 import ipaddress
 from collections import Counter
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator
 from dataclasses import replace
+from itertools import product
 
 import pytest
-from hypothesis import assume, given, settings
+from hypothesis import given, settings
 from hypothesis import strategies as st
 from support.stages.executors import require_native
 from support.stages.limiters import NativeLimiter
@@ -33,6 +34,8 @@ QUESTIONS = (
     ("customer.test.", "MX"),
     ("nothere.example.com.", "A"),
     ("www.elsewhere.test.", "A"),
+    ("one.wild.test.", "ANY"),
+    ("two.wild.test.", "ANY"),
 )
 EXEMPT = [ipaddress.ip_network(text) for text in ("198.51.100.0/29", "2001:db8:0:ff::/64")]
 
@@ -58,27 +61,30 @@ def is_known(query: Query, client: bytes) -> bool:
     return given_ is not None and is_valid(given_, client, NOW, SECRETS)
 
 
-def _native_key(client: bytes, reply: bytes) -> bytes:
-    kind = account(reply, RATE_LIMIT_KEYS)
-    assert not isinstance(kind, str)
-    octets = 3 if len(client) == 4 else 7
-    return bytes([octets]) + client[:octets] + (bytes([kind]) if isinstance(kind, int) else kind)
+def _places(client: bytes, question: tuple[str, str]) -> set[tuple[str, int]]:
+    """Return where each rate limiter keeps the account of a query in its hash table."""
+    kind = account(said(make_query(*question)), RATE_LIMIT_KEYS)
+    prefix = client[: 3 if len(client) == 4 else 7]
+    native = bytes([len(prefix)]) + prefix + (bytes([kind]) if isinstance(kind, int) else kind)
+    return {("python", hash((prefix, kind)) % PLACES), ("native", hash(native) % PLACES)}
 
 
-def _collide(replies: Iterable[tuple[bytes, bytes]]) -> bool:
-    """Return whether two token buckets collide in the hash table of either rate limiter."""
-    pairs = list(replies)
-    python = {
-        (client[: 3 if len(client) == 4 else 7], account(reply, RATE_LIMIT_KEYS))
-        for client, reply in pairs
-    }
-    native = {_native_key(client, reply) for client, reply in pairs}
-    return any(len({hash(key) % PLACES for key in keys}) < len(keys) for keys in (python, native))
+def _without_collisions() -> Iterator[tuple[bytes, tuple[str, str]]]:
+    """Yield each client with each question, unless its account would evict an earlier one.
+
+    The limiters hash different keys, and the hash function is random in each process.
+    """
+    accounts: list[set[tuple[str, int]]] = []
+    for pair in product(CLIENTS, QUESTIONS):
+        places = _places(*pair)
+        if all(places == other or places.isdisjoint(other) for other in accounts):
+            accounts.append(places)
+            yield pair
 
 
-STEPS = st.tuples(
-    st.sampled_from(CLIENTS),
-    st.sampled_from(QUESTIONS),
+STEPS = st.builds(
+    lambda pair, how, seconds: (*pair, how, seconds),
+    st.sampled_from(list(_without_collisions())),
     st.sampled_from(("no", "no", "valid", "before", "foreign", "old")),
     st.sampled_from((0, 0, 0, 0, 0, 0, 1, 1, 2, 40)),
 )
@@ -107,11 +113,6 @@ def test_both_limit_the_same_replies(per_second: int, slip: int, steps: list[Ste
     require_native()
     asked = list(_asked(steps))
     replies = [said(packet) for _, packet, _ in asked]
-    assume(
-        not _collide(
-            [(client, reply) for (client, _, _), reply in zip(asked, replies, strict=True)]
-        )
-    )
     native_counts: Counter[str] = Counter()
     python_counts: Counter[str] = Counter()
     native = NativeLimiter(TABLE, per_second, slip, EXEMPT, native_counts, NOW)

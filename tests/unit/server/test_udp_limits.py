@@ -1,16 +1,25 @@
 """UDP rate limiting applies to precompiled and other replies alike; a valid cookie exempts."""
 
 from dataclasses import replace
+from functools import cache
 from ipaddress import ip_network
 
 import pytest
 from support.stages.udp import MX1, SNAPSHOT, TABLE, MakeLoop, Staged, client
 from support.wire.queries import make_query, opt
+from support.worlds.signing import signed
+from support.worlds.wholezones import ODD, WHOLE, rrset
+from support.worlds.wholezones import PLAIN as CONTENTS
 
-from rrdns.model.rrtypes import ANY, REFUSED
+from rrdns.model.names import from_text
+from rrdns.model.rrtypes import ANY, CNAME, REFUSED, TXT
 from rrdns.model.settings import Limits
+from rrdns.model.snapshot import Snapshot
+from rrdns.model.zone_map import ZoneMap
+from rrdns.model.zones import Profile, Zone
 from rrdns.server import udp
 from rrdns.table.compiler import compile_table
+from rrdns.table.table import Table
 
 TC = 0x02
 PLAIN = Limits(responses_per_second=3, slip=0, exempt=())
@@ -64,6 +73,50 @@ def test_hits_and_misses_are_limited_alike(make_loop: MakeLoop, rrtype: str | in
     assert len(replies(loop, port, make_query(MX1, rrtype), 10)) == 3
     assert loop.limited == {"dropped": 7}
     assert not loop.dropped
+
+
+@cache
+def _with_wildcards(home: str) -> Table:
+    """Return a table in which `home` has wildcards below text.wild.test and alias.wild.test."""
+    apex, profile = from_text("wild.test"), Profile("default", CONTENTS)
+    wildcards = {
+        b"\1*\4text": {TXT: rrset(TXT, b"\1x")},
+        b"\1*\5alias": {CNAME: rrset(CNAME, from_text("www.example.net"))},
+    }
+    contents = replace(CONTENTS, rrsets={**CONTENTS.rrsets, **wildcards})
+    if home == "hosted zone with a local RNAME":
+        contents = replace(contents, soa=ODD.soa)
+    if home.endswith("domain"):
+        profile = Profile("default", contents)
+        snapshot = Snapshot({}, {"default": profile}, {apex: profile}, {})
+    else:
+        zone = Zone(apex, contents, WHOLE if home.startswith("hosted") else None)
+        snapshot = Snapshot(ZoneMap({}).changed({apex: zone}), {"default": profile}, {}, {})
+    return compile_table(signed(snapshot) if home.startswith("signed") else snapshot, 1)
+
+
+@pytest.mark.parametrize(
+    "home",
+    [
+        *("zone", "signed zone", "domain", "signed domain"),
+        *("hosted zone", "hosted zone with a local RNAME"),
+    ],
+)
+def test_names_below_a_wildcard_share_an_account(
+    make_loop: MakeLoop, clock: _Clock, home: str
+) -> None:
+    loop, port = make_loop(limits=PLAIN, table=_with_wildcards(home))
+    # The table has no reply for a query with only the flags AD and CD.
+    forms = [{}, {"tail": opt(flags=0x8000)}, {"flags": 0x30}]
+    questions = [("text", "TXT"), ("text", ANY), ("alias", "A"), ("alias", "DS")]
+    for label, rrtype in questions:
+        clock.seconds += 60
+        packets = [
+            make_query(f"N{number}.{label}.wild.test.", rrtype, **form)
+            for number, form in enumerate(forms * 3)
+        ]
+        found = [reply for packet in packets for reply in replies(loop, port, packet, 1)]
+        assert len(found) == 3, (label, rrtype)
 
 
 def test_slip_sends_tc(make_loop: MakeLoop) -> None:
