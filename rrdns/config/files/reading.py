@@ -8,10 +8,11 @@ import zlib
 from collections import Counter
 from collections.abc import Sequence
 from contextlib import suppress
+from dataclasses import dataclass, field, replace
 from functools import cache
 from io import BytesIO
 from pathlib import Path
-from typing import BinaryIO, NamedTuple
+from typing import BinaryIO
 
 from rrdns.config.sources import SourceFile
 from rrdns.model.texts import in_utf_8, is_utf_16
@@ -32,10 +33,13 @@ _MAX_TIMEOUTS = 5
 _LISTING = -1
 
 
-class Stamp(NamedTuple):
-    """A file's inode, size and modification time, compared to detect that it has changed.
+@dataclass(frozen=True, slots=True)
+class Stamp:
+    """A file's inode, size and times, compared to detect that it has changed.
 
-    `permissions` stands for the mode, owner and group: a change there may make a file readable.
+    - `permissions` stands for the mode, owner and group: a change there may make a file readable.
+    - `ctime_ns` reveals a write that kept the size and the modification time, as `cp -p` can.
+    - `checksum` is that of the content, if the file was read.
     """
 
     device: int
@@ -43,6 +47,8 @@ class Stamp(NamedTuple):
     octets: int
     changed_ns: int
     permissions: int = 0
+    ctime_ns: int = 0
+    checksum: int | None = field(default=None, compare=False)
 
     @property
     def is_listing(self) -> bool:
@@ -88,7 +94,8 @@ class Reader:
             seconds = (
                 _SECONDS + (0 if file_stamp is None else file_stamp.octets) / _BYTES_PER_SECOND
             )
-            return file_stamp, self._patience.run(seconds, read_file, path)
+            source = self._patience.run(seconds, read_file, path)
+            return file_stamp and replace(file_stamp, checksum=zlib.crc32(source.data)), source
         except TimeoutError:
             # The read timed out, for example on a FIFO without a writer or a dead file server.
             self._hung[os.path.dirname(path)] += 1  # noqa: PTH120
@@ -135,9 +142,26 @@ def stamp(path: str | os.PathLike[str]) -> Stamp | None:
     return _stamp_of(status)
 
 
-def _stamp_of(status: os.stat_result) -> Stamp:
-    permissions = _permissions(status.st_mode, status.st_uid, status.st_gid)
-    return Stamp(status.st_dev, status.st_ino, status.st_size, status.st_mtime_ns, permissions)
+def restamp(path: str, known: Stamp | None) -> Stamp | None:
+    """Return a file's metadata, or `known` if only its ctime has changed, and not its content.
+
+    A new hard link changes the ctime too, and so does a `chown` to the same owner.
+    """
+    now = stamp(path)
+    if now is None or known is None or now.ctime_ns == known.ctime_ns:
+        return now
+    # A pipe has no size, and must not be read again.
+    is_same = replace(now, ctime_ns=known.ctime_ns) == known and (
+        not now.octets or zlib.crc32(read_file(path).data) == known.checksum
+    )
+    return known if is_same else now
+
+
+def _stamp_of(at: os.stat_result, checksum: int | None = None) -> Stamp:
+    permissions = _permissions(at.st_mode, at.st_uid, at.st_gid)
+    return Stamp(
+        at.st_dev, at.st_ino, at.st_size, at.st_mtime_ns, permissions, at.st_ctime_ns, checksum
+    )
 
 
 # Cached, so that a hundred thousand stamps share one number.
@@ -217,21 +241,21 @@ def _read_small(path: str) -> tuple[Stamp | None, SourceFile | None]:
         descriptor = os.open(path, os.O_RDONLY | os.O_CLOEXEC)
     except (OSError, ValueError):
         return stamp(path), read_file(path)
-    file_stamp = None
+    at = None
     try:
         at = os.fstat(descriptor)
-        file_stamp = _stamp_of(at)
         if at.st_size > _SMALL_BYTES:
-            return file_stamp, None
+            return _stamp_of(at), None
         data = os.read(descriptor, at.st_size + 1)
         if len(data) != at.st_size:
             # fstat gave the wrong size: this is a pipe, or the file is being written. Read to the
             # end.
             with open(descriptor, "rb", buffering=0, closefd=False) as file:
                 data += read_limited(file)
-        return file_stamp, _source_file(path, data, at.st_mtime_ns)
+        source = _source_file(path, data, at.st_mtime_ns)
+        return _stamp_of(at, zlib.crc32(source.data)), source
     except OSError as error:
-        return file_stamp, SourceFile(path, failure=error.strerror or str(error))
+        return at and _stamp_of(at), SourceFile(path, failure=error.strerror or str(error))
     finally:
         os.close(descriptor)
 

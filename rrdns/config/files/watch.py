@@ -1,9 +1,9 @@
 """Reloads the configuration when one of its files changes (`server.watch`).
 
 Directories are watched, because editors and deployments replace files instead of writing to them.
-An event only wakes the watcher, which then compares the stamps (inode, size, modification time and
-permissions) of the files that the event names. If an event could affect any file, as when a symlink
-is redirected, all stamps are compared. The reload waits until the files have stopped changing.
+An event only wakes the watcher, which then compares the stamps (inode, size, times and permissions)
+of the files that the event names. If an event could affect any file, as when a symlink is
+redirected, all stamps are compared. The reload waits until the files have stopped changing.
 """
 
 import asyncio
@@ -17,7 +17,7 @@ from contextlib import aclosing
 from pathlib import Path
 from typing import NamedTuple, ParamSpec, TypeVar
 
-from rrdns.config.files.reading import Stamp, stamp
+from rrdns.config.files.reading import Stamp, restamp
 from rrdns.process.threads import run_in_thread
 
 _log = logging.getLogger("rrdns")
@@ -262,7 +262,7 @@ class Watcher:
 
     @staticmethod
     def _stamps(known: Stamps) -> dict[str, Stamp | None]:
-        return {name: stamp(name) for name in known}
+        return {name: restamp(name, at) for name, at in known.items()}
 
     @staticmethod
     def _changed(known: Stamps, now: Stamps) -> list[str]:

@@ -2,7 +2,6 @@
 
 import glob
 import hashlib
-import time
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
@@ -22,9 +21,6 @@ from rrdns.zonefile.reader import OnRecord, ZoneText, read_zone
 
 # The number of small files that are read ahead.
 _AT_ONCE = 200
-# File timestamps are coarse. Only once a file is this old is a further change sure to alter its
-# modification time.
-_SETTLED_NS = 1_000_000_000
 # A missing `$INCLUDE` path is retried without its leading directories. Limit the attempts, because
 # each costs a disk lookup.
 _MAX_SUFFIXES = 16
@@ -54,6 +50,7 @@ class ZoneFiles:
         self.earlier = cache.earlier
         self.sha256_with = cache.sha256_with
         self._read: dict[str, KnownFile] = {}
+        self._kept = dict(cache.kept)
 
     def find(self, pattern: str) -> Iterator[HostedZoneFile]:
         """Yield the files that match a `zone_files` pattern.
@@ -82,10 +79,10 @@ class ZoneFiles:
         same = {
             file
             for file, before in cached.items()
-            if all(is_same(now[path], then) for path, then in before.stamps)
+            if all(now[path] == then for path, then in before.stamps)
         }
         self._read.update((file, cached[file]) for file in same)
-        self.stamps.update((path, now[path]) for file in same for path, _ in cached[file].stamps)
+        self.stamps.update(each for file in same for each in cached[file].stamps)
         if active := self.earlier.apexes:
             # If two files hold the same zone, the first wins, so the active files come first.
             files.sort(key=lambda file: file not in active)
@@ -98,7 +95,7 @@ class ZoneFiles:
                     includes = self._included(file)
                     yield HostedZoneFile(file, read=again, is_known=True, includes=includes)
                 else:
-                    yield self._file(file)
+                    yield self._file(file, cached.get(file))
         if failure is not None:
             raise UnreadableError(f"{Path(full_pattern).parent} cannot be read: {failure}")
 
@@ -106,7 +103,7 @@ class ZoneFiles:
         """Return the cache for the next load."""
         for file in resolved.broken_zones:
             self._read.pop(file, None)
-        return LoadCache(self._read, resolved.earlier, self._cache.kept, self.sha256_with)
+        return LoadCache(self._read, resolved.earlier, self._kept, self.sha256_with)
 
     def digest(self) -> bytes:
         """Return a digest of all files that were read; empty if there are none."""
@@ -118,14 +115,30 @@ class ZoneFiles:
             self._reader.read_ahead(some)
         return self._file(shown)
 
-    def _file(self, shown: str) -> HostedZoneFile:
-        """Read a file; its text is parsed only if it has to be."""
+    def _file(self, shown: str, before: KnownFile | None = None) -> HostedZoneFile:
+        """Read a file; its text is parsed only if it has to be. `before` is its cache entry."""
         at, source = self._reader.read(shown)
         path = shown if shown.startswith("/") else self._here + shown
         self.stamps[path] = at
         self._read[shown] = _known_file(path, at, source.data)
         parse = partial(self._parsed, shown, source)
-        return HostedZoneFile(shown, read=parse, data=None if source.failure else source.data)
+        if before is None or source.failure or not self._take_unchanged(shown, before):
+            return HostedZoneFile(shown, read=parse, data=None if source.failure else source.data)
+        again = partial(self._file, shown)
+        return HostedZoneFile(shown, read=again, is_known=True, includes=self._included(shown))
+
+    def _take_unchanged(self, shown: str, before: KnownFile) -> bool:
+        """Renew the stamps of a cache entry; return False if the content of its files differs."""
+        included = ((path, self._reader.read(path)[0]) for path, _ in before.stamps[1:])
+        stamps = (*self._read[shown].stamps, *included)
+        if _contents(stamps) != _contents(before.stamps):
+            return False
+        self.stamps.update(stamps)
+        self._read[shown] = before._replace(stamps=stamps)
+        if shown in self._kept:
+            # The state directory has this zone already.
+            self._kept[shown] = self._read[shown]
+        return True
 
     def _parsed(self, shown: str, source: SourceFile) -> HostedZoneFile:
         """Parse a file, and read those that it includes."""
@@ -144,7 +157,7 @@ class ZoneFiles:
 
         whole = read_whole_file(shown, read)
         self.stamps.update(stamps)
-        is_kept = all(map(_is_settled, stamps.values()))
+        is_kept = all(stamps.values())
         self._read[shown] = KnownFile(digest.digest(), tuple(stamps.items()), is_kept)
         return whole._replace(includes=self._included(shown))
 
@@ -203,22 +216,12 @@ def digest_of(files: Mapping[str, KnownFile]) -> bytes:
     return hashlib.sha256(b"".join(files[file].digest for file in sorted(files))).digest()
 
 
-def is_same(now: Stamp | None, then: Stamp | None) -> bool:
-    """Return whether a file has the same content: the same inode, size and modification time.
-
-    The device number is ignored, because it may vary by boot.
-    """
-    if now is None or then is None:
-        return now is then
-    return (now.inode, now.octets, now.changed_ns) == (then.inode, then.octets, then.changed_ns)
+def _contents(stamps: Iterable[tuple[str, Stamp | None]]) -> list[tuple[int, int | None] | None]:
+    return [None if at is None else (at.octets, at.checksum) for _, at in stamps]
 
 
 def _known_file(path: str, at: Stamp | None, data: bytes) -> KnownFile:
     return KnownFile(_digest(data).digest(), ((path, at),))
-
-
-def _is_settled(at: Stamp | None) -> bool:
-    return at is not None and at.changed_ns + _SETTLED_NS < time.time_ns()
 
 
 def _digest(data: bytes) -> "hashlib.blake2b":

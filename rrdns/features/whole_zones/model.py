@@ -97,7 +97,7 @@ class KnownFile(NamedTuple):
 
     - `stamps`: the stat data of these files, by absolute path.
     - `is_kept`: the zone may be cached across restarts. That requires that it needed the slow
-      parser, and that its files were old enough for any later change to alter their stamps.
+      parser, and that all its files exist.
     """
 
     digest: bytes

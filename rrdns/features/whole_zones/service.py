@@ -26,9 +26,6 @@ from rrdns.service.state_directory import StateDirectory
 from rrdns.store.guard import guard
 from rrdns.store.saver import BackgroundSaver
 
-# A placeholder for a file's device number, which the cache ignores.
-_NO_DEVICE = 0
-
 
 def create(context: Context) -> "ZoneCache":
     """Return the feature's component."""
@@ -141,7 +138,7 @@ def _row(
         # There is no packed zone to cache: the zone is signed, or another zone has replaced it.
         return None
     stamps = "\n".join(
-        f"{at.inode} {at.octets} {at.changed_ns} {path}" for path, at in file.stamps if at
+        f"{at.checksum or 0} {at.octets} {at.changed_ns} {path}" for path, at in file.stamps if at
     )
     warnings = earlier.warnings.get(name, ())
     warning_texts = json.dumps([[*_values(each)] for each in warnings]) if warnings else ""
@@ -150,8 +147,9 @@ def _row(
 
 def _stamps(text: str) -> Iterator[tuple[str, Stamp]]:
     for line in text.split("\n"):
-        inode, data, changed_ns, path = line.split(" ", 3)
-        yield path, Stamp(_NO_DEVICE, int(inode), int(data), int(changed_ns))
+        checksum, data, changed_ns, path = line.split(" ", 3)
+        # A restore changes inodes and ctimes, so a start compares the content of the files instead.
+        yield path, Stamp(0, 0, int(data), int(changed_ns), checksum=int(checksum))
 
 
 def _values(problem: Problem) -> tuple[str | int, ...]:

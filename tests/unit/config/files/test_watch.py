@@ -12,10 +12,11 @@ from unittest.mock import Mock
 
 import pytest
 import watchfiles
+from support.machines.files import rewrite
 from support.waiting import until
 
 from rrdns.config.files import watch
-from rrdns.config.files.reading import Stamp, stamp
+from rrdns.config.files.reading import Stamp, read_together, stamp
 from rrdns.config.files.watch import Watcher, WatchPaths
 
 DEADLINE_SECONDS = 60.0
@@ -99,6 +100,17 @@ async def test_a_change_of_either_file_is_seen(tmp_path: Path) -> None:
     assert len(stage.read) == 2
 
 
+async def test_only_new_content_counts_if_size_and_date_stay(tmp_path: Path) -> None:
+    stage = Stage(tmp_path)
+    read = read_together(list(stage.active_stamps))
+    stage.active_stamps = {path: at for path, (at, _) in read.items()}
+    rewrite(stage.main, "one")
+    rewrite(stage.domains, "two")
+    async with watched(stage):
+        assert await stage.next() == ("one", "two")
+    assert stage.changed == [str(stage.domains)]
+
+
 async def test_a_file_put_in_the_place_of_another_is_seen(tmp_path: Path) -> None:
     async with watched(Stage(tmp_path)) as stage:
         for text in ("two", "six"):
@@ -128,7 +140,7 @@ async def test_a_file_is_left_alone_while_it_is_written(
 ) -> None:
     looked: list[Path] = []
 
-    def stamps_that_grow(path: str) -> Stamp | None:
+    def stamps_that_grow(path: str, _: Stamp | None) -> Stamp | None:
         current = stamp(path)
         if Path(path).name == "domains.txt" and current is not None and current.octets > 3:
             looked.append(Path(path))
@@ -138,7 +150,7 @@ async def test_a_file_is_left_alone_while_it_is_written(
                 file.write("." if len(looked) < 4 else "")
         return current
 
-    monkeypatch.setattr(watch, "stamp", stamps_that_grow)
+    monkeypatch.setattr(watch, "restamp", stamps_that_grow)
 
     async with watched(Stage(tmp_path)) as stage:
         stage.domains.write_text("half")

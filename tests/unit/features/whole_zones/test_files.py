@@ -4,6 +4,7 @@ from collections.abc import Callable
 from pathlib import Path
 
 import pytest
+from support.machines.files import rewrite
 from support.stages.executors import require_native
 from support.worlds.configurations import OF_FILES
 
@@ -79,6 +80,32 @@ def test_a_reload_reads_only_the_files_that_changed(path: Path, read: list[str])
     assert changed.config.sha256 != first.config.sha256
     assert _octets(changed, "shop.test.") != _octets(first, "shop.test.")
     assert _octets(changed, "other.test.") is _octets(first, "other.test.")
+
+
+@pytest.mark.parametrize(
+    ("file", "old", "new"), [("more", ".1", ".2"), ("shop.test.zone", "ns", "nz")]
+)
+def test_a_reload_goes_by_content_not_by_size_and_date(
+    path: Path, read: list[str], file: str, old: str, new: str
+) -> None:
+    first, changed = load(path), path.with_name(file)
+    rewrite(changed, changed.read_text())
+    again = load(path, cache=first.cache)
+    assert len(read) == 2
+    assert again.files[str(changed)] == stamp(changed)
+    rewrite(changed, changed.read_text().replace(old, new))
+    assert _octets(load(path, cache=again.cache), "shop.test.") != _octets(first, "shop.test.")
+
+
+def test_a_line_that_moves_between_included_files_is_a_change(path: Path) -> None:
+    one, two, line = path.with_name("one"), path.with_name("two"), "www 60 A 192.0.2.1\n"
+    path.with_name("shop.test.zone").write_text(f"{_SOA}$INCLUDE one a\n$INCLUDE two b\n")
+    one.write_text(f"\n{line}")
+    two.write_text("\n")
+    first = load(path)
+    one.write_text("\n")
+    two.write_text(f"{line}\n")
+    assert _octets(load(path, cache=first.cache), "shop.test.") != _octets(first, "shop.test.")
 
 
 def test_another_profile_rebuilds_all_zones(path: Path, read: list[str]) -> None:

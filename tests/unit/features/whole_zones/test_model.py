@@ -39,10 +39,9 @@ def test_a_file_that_did_not_change_keeps_its_zone(tmp_path):
 
 
 def test_a_file_was_written_when_it_or_an_included_file_last_changed() -> None:
-    blank = Stamp(*[0] * len(Stamp._fields))
     stamps = (
-        ("/zone", blank._replace(changed_ns=1_000_000_000)),
-        ("/included", blank._replace(changed_ns=2_500_000_000)),
+        ("/zone", Stamp(0, 0, 0, 1_000_000_000)),
+        ("/included", Stamp(0, 0, 0, 2_500_000_000)),
         ("/missing", None),
     )
     assert KnownFile(b"", stamps).written_at == 2.5

@@ -1,6 +1,8 @@
 """Tests that zone files that are slow to parse are cached for the next start."""
 
 import os
+import shutil
+from collections.abc import Callable
 from pathlib import Path
 
 import pytest
@@ -15,6 +17,7 @@ from rrdns.features.whole_zones.model import HostedZoneFile
 from rrdns.features.whole_zones.service import kept_zones
 from rrdns.features.whole_zones.store import ZoneCacheFile
 from rrdns.model.names import Name, from_text
+from rrdns.model.shards import differing
 from rrdns.model.zone_map import packed_zones
 from rrdns.service.cold_start import load_or_recall
 
@@ -43,24 +46,23 @@ def zones(stage: Stage) -> Path:
     return directory
 
 
-def _write(path: Path, text: str, *, age_seconds: int = 10) -> None:
-    """Write a file and backdate it; by default, it is old enough to be cached."""
+def _write(path: Path, text: str) -> None:
+    """Write a file with a fixed date, as from a reproducible build."""
     path.write_text(text)
-    then = path.stat().st_mtime_ns - age_seconds * 10**9
-    os.utime(path, ns=(then, then))
+    os.utime(path, (1e9, 1e9))
 
 
 @pytest.fixture
 def read(monkeypatch: pytest.MonkeyPatch) -> list[str]:
-    """Return a list that records which zone files are read from disk."""
+    """Return a list that records which zone files are parsed."""
     names: list[str] = []
-    real = zonefiles.ZoneFiles._file
+    real = zonefiles.read_whole_file
 
-    def note(files: zonefiles.ZoneFiles, shown: str) -> HostedZoneFile:
+    def note(shown: str, read: Callable[[Path], bytes]) -> HostedZoneFile:
         names.append(Path(shown).name.partition(".")[0])
-        return real(files, shown)
+        return real(shown, read)
 
-    monkeypatch.setattr(zonefiles.ZoneFiles, "_file", note)
+    monkeypatch.setattr(zonefiles, "read_whole_file", note)
     return names
 
 
@@ -93,6 +95,22 @@ async def test_a_restart_reads_only_the_files_that_changed(
     assert b"ns3" in _octets(changed)[from_text("bank.test.")]
 
 
+async def test_a_restart_compares_the_content_of_cached_files(
+    stage: Stage, zones: Path, read: list[str]
+) -> None:
+    async with stage.running():
+        await until(lambda: _is_kept(stage, b"panel"), "the zones to be kept")
+    read.clear()
+    _write(zones / "shop.test.zone", f"{ZONE}www 60 A 192.0.2.2\n")
+    load_or_recall(str(stage.path))
+    assert read == ["shop"]
+    # A restore gives every file another inode and ctime.
+    shutil.copytree(zones.rename(zones.with_name("backup")), zones)
+    cache = load_or_recall(str(stage.path)).cache
+    assert read == ["shop", "shop"]
+    assert [Path(file).name for file in differing(cache.kept, cache.files)] == ["shop.test.zone"]
+
+
 async def test_a_reload_caches_the_files_that_it_read(
     stage: Stage, zones: Path, read: list[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -104,13 +122,11 @@ async def test_a_reload_caches_the_files_that_it_read(
     async with stage.running() as service:
         _write(zones / "plain.test.zone", f"{ZONE}@ 60 NS other.panel.test.\n")
         (zones / "shop.test.zone").unlink()
-        # This file is too new to cache: a further change could leave its timestamp the same.
-        # It is postdated, so that it stays too new during a slow reload.
-        _write(zones / "new.test.zone", ZONE, age_seconds=-600)
+        _write(zones / "new.test.zone", ZONE)
         read.clear()
         assert not (await service.reload()).errors
         assert sorted(read) == ["new", "plain"]
-        await until(lambda: _is_kept(stage, b"other", 2), "the changed zones to be kept")
+        await until(lambda: _is_kept(stage, b"other"), "the changed zones to be kept")
 
 
 async def test_another_profile_or_version_rebuilds_all_zones(
