@@ -54,6 +54,11 @@ def _has_acme_key(config: Config) -> bool:
     return config.transfers is not None and config.transfers.acme is not None
 
 
+def _has_hosted_zones(config: Config) -> bool:
+    # Zones from primaries arrive without a reload.
+    return bool(config.intake.feeds) or any(config.whole_zones())
+
+
 def _receives_notify(config: Config) -> bool:
     # The feature `primaries` is also loaded if only `transfers` is set, because it logs NOTIFY
     # messages that have a wrong TSIG key.
@@ -76,7 +81,7 @@ FEATURES = (
             has_metrics=True),
     Feature("acme", "acme", _has_acme_key, has_routes=True),
     Feature("domains.*.primaries", "primaries", _receives_notify),
-    Feature("domains.*.zone_files", "whole_zones", lambda config: any(config.whole_zones()),
+    Feature("domains.*.zone_files", "whole_zones", _has_hosted_zones,
             state_file="zone-files.sqlite"),
     Feature("audit", "audit", lambda config: AUDIT.of(config).resolver is not None,
             has_routes=True, has_metrics=True),

@@ -14,7 +14,7 @@ def with_subdomains(config: Config, before: Config | None = None) -> Config:
 
 def without_subdomains(config: Config) -> Config:
     """Undo `with_subdomains`."""
-    if not config.subdomain_zones:
+    if not config.subdomain_zones and not config.hiding_domains:
         return config
     from rrdns.features.whole_zones.subdomains import without_subdomain_zones
 

@@ -1,9 +1,11 @@
 """Caches zone files that are slow to parse, so that a restart parses only the changed ones.
 
-Ordinary zone files are not cached: parsing them is faster than reading the cache.
+Ordinary zone files are not cached: parsing them is faster than reading the cache. The component
+also reports the listed domains that hide a delegation.
 """
 
 import json
+import logging
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import AsyncExitStack
 from functools import partial
@@ -11,6 +13,7 @@ from pathlib import Path
 
 from rrdns import __version__
 from rrdns.config.files.reading import Stamp
+from rrdns.features.whole_zones.delegations import warning
 from rrdns.features.whole_zones.model import KnownFile, LoadCache, PreviousLoad
 from rrdns.features.whole_zones.store import CachedZone, ZoneCacheFile
 from rrdns.model.errors import Problem, Severity
@@ -25,6 +28,10 @@ from rrdns.service.reloads import Reloads
 from rrdns.service.state_directory import StateDirectory
 from rrdns.store.guard import guard
 from rrdns.store.saver import BackgroundSaver
+from rrdns.web.concerns import Concern, Level
+from rrdns.web.feature_status import FeatureStatus
+
+_log = logging.getLogger("rrdns")
 
 
 def create(context: Context) -> "ZoneCache":
@@ -50,9 +57,12 @@ class ZoneCache(Component):
         self._saver: BackgroundSaver | None = None
         # The zone files as of the last check for changes.
         self._seen: Mapping[str, KnownFile] | None = None
+        self._hiding: Mapping[Name, Name] = {}
+        self._status = FeatureStatus()
 
     async def start(self, stack: AsyncExitStack) -> None:
         """Cache the zones that were read at the start, and from now on those of each reload."""
+        self._report(self._publisher.config.hiding_domains)
         if (file := self._state_directory.file(ZoneCacheFile)) is not None:
             # Save only after a running reload has finished: it reports the files that it read once
             # its configuration is active.
@@ -66,10 +76,23 @@ class ZoneCache(Component):
         self._kept, self._seen = {}, None
         self.adopt(self._publisher.config)
 
-    def adopt(self, config: Config) -> None:  # noqa: ARG002 - the reload says what it read
+    def adopt(self, config: Config) -> None:
         """Schedule a check for newly read zone files."""
+        self._report(config.hiding_domains)
         if self._saver is not None:
             self._saver.note_change()
+
+    def _report(self, hiding: Mapping[Name, Name]) -> None:
+        if hiding == self._hiding:
+            return
+        if new := {name: apex for name, apex in hiding.items() if name not in self._hiding}:
+            _log.warning("event=config_problem %s", warning(new))
+        concerns = [Concern(Level.WARNING, warning(hiding))] if hiding else []
+        self._hiding, self._status = hiding, FeatureStatus(concerns=concerns)
+
+    def status(self) -> FeatureStatus:
+        """Warn of the listed domains that hide a delegation."""
+        return self._status
 
     def _take(self, file: ZoneCacheFile) -> Callable[[], None] | None:
         cache = self._reloads.cache

@@ -5,11 +5,13 @@ hosted zone shop.test has at and below that name. Such a domain gets a *subdomai
 those records, with its profile's records over them. The hosted zone itself does not change.
 """
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Set
 from dataclasses import replace
+from functools import cache, partial
 from itertools import chain
 
 from rrdns.dns.places import cut_above, redirection_above
+from rrdns.features.whole_zones.delegations import foreign_cuts, is_within, listed_within
 from rrdns.features.whole_zones.overlay import overlaid
 from rrdns.features.whole_zones.replacing import with_zones
 from rrdns.features.whole_zones.schema import MX_OF_APEX, NAMESERVERS, RECORDS
@@ -24,11 +26,12 @@ from rrdns.model.zones import HostedZoneInfo, Profile, Zone
 
 def without_subdomain_zones(config: Config) -> Config:
     """Return a configuration with only the zones that its sources provide."""
-    return replace(with_zones(config, {}, config.subdomain_zones), subdomain_zones={})
+    config = with_zones(config, {}, config.subdomain_zones)
+    return replace(config, subdomain_zones={}, hiding_domains={})
 
 
 def with_subdomain_zones(config: Config, before: Config | None = None) -> Config:
-    """Add the subdomain zones to a configuration that has none.
+    """Add the subdomain zones to a configuration that has none, and note its `hiding_domains`.
 
     Those of `before`, the active configuration, are reused if their inputs have not changed.
     """
@@ -39,11 +42,14 @@ def with_subdomain_zones(config: Config, before: Config | None = None) -> Config
         or not have_same_blocks(before.domains, domains)
     ):
         parents = set(_enclosing(config, domains.parents()))
+        cuts = {cut for apex in parents for cut in foreign_cuts(config, apex)}
+        hiding = _hiding(config, parents, listed_within(domains, cuts))
     else:
         names = [name for name, _, _ in differences(DomainMap.of(before.domains), domains)]
         apexes = changed_zones(without_subdomain_zones(before).zones, config.zones)
         above = (name[1 + name[0] :] for name in chain(names, apexes))
         parents = {*apexes, *_enclosing(config, above)}
+        hiding = _still_hiding(config, before, parents, names, apexes)
         config = _with_unchanged(config, before, parents)
     found = [
         (zone, parent)
@@ -53,7 +59,35 @@ def with_subdomain_zones(config: Config, before: Config | None = None) -> Config
     ]
     parent_of = {**config.subdomain_zones, **{zone.apex: parent for zone, parent in found}}
     config = with_zones(config, {zone.apex: zone for zone, _ in found})
-    return replace(config, subdomain_zones=parent_of)
+    return replace(config, subdomain_zones=parent_of, hiding_domains=hiding)
+
+
+def _hiding(config: Config, parents: Set[Name], names: Iterable[Name]) -> dict[Name, Name]:
+    """Map those of `names` that hide a delegation in one of `parents` to that hosted zone."""
+    cuts = cache(partial(foreign_cuts, config))
+    return {
+        name: apex
+        for name in names
+        for apex in _enclosing(config, [name])
+        if apex in parents and name in config.domains and is_within(name, cuts(apex))
+    }
+
+
+def _still_hiding(
+    config: Config, before: Config, parents: Set[Name], names: list[Name], apexes: list[Name]
+) -> dict[Name, Name]:
+    """Update `hiding_domains` after the domains `names` and the zones `apexes` have changed."""
+    # Search all domains only below a new delegation, or one that a removed zone may have covered.
+    tops = set[Name]()
+    for apex in apexes:
+        if cuts := foreign_cuts(config, apex):
+            tops |= cuts - foreign_cuts(before, apex)
+        elif apex not in config.zones:
+            tops.update(*(foreign_cuts(config, each) for each in _enclosing(config, [apex])))
+    old = before.hiding_domains
+    found = listed_within(DomainMap.of(config.domains), tops)
+    kept = {name: apex for name, apex in old.items() if apex not in parents}
+    return kept | _hiding(config, parents, chain(names, found, old.keys() - kept.keys()))
 
 
 def _enclosing(config: Config, names: Iterable[Name]) -> Iterator[Name]:

@@ -5,12 +5,15 @@ import shutil
 from collections.abc import Callable
 from pathlib import Path
 
+import dns.message
 import pytest
 from support.machines.ports import free_port
 from support.stages.service import Stage
 from support.waiting import until
+from support.worlds.tables import CONFIGURATION, configure
 
 from rrdns.config.files.loader import LoadResult, load
+from rrdns.features.table import FEATURES
 from rrdns.features.whole_zones import files as zonefiles
 from rrdns.features.whole_zones import service as zonecache
 from rrdns.features.whole_zones.model import HostedZoneFile
@@ -170,3 +173,31 @@ async def test_a_full_disk_is_reported_and_all_is_kept_later(
         _write(zones / "plain.test.zone", f"{ZONE}@ 60 NS other.panel.test.\n")
         assert not (await service.reload()).errors
         await until(lambda: _is_kept(stage, b"other"), "all zones to be kept")
+
+
+async def test_a_listed_domain_that_hides_a_delegation_is_reported_and_served(
+    stage: Stage, zones: Path, caplog: pytest.LogCaptureFixture
+) -> None:
+    _write(zones / "shop.test.zone", f"{ZONE}branch 60 NS ns.elsewhere.test.\n")
+    stage.path.write_text(f"{stage.path.read_text()}  - {{names: [branch.shop.test]}}\n")
+    async with stage.running() as service:
+
+        def is_reported() -> bool:
+            statuses = (each.status() for each in service.features.components)
+            texts = [concern.text for status in statuses for concern in status.concerns]
+            return any("branch.shop.test (in shop.test)" in text for text in texts)
+
+        assert is_reported()
+        assert dns.message.from_wire(await stage.ask("branch.shop.test.", "MX")).answer
+        await service.reload()
+        assert caplog.text.count("hides its hosted zone's delegation") == 1
+        _write(zones / "shop.test.zone", ZONE)
+        await service.reload()
+        assert not is_reported()
+
+
+def test_the_feature_runs_before_a_primary_has_sent_a_zone() -> None:
+    (feature,) = (each for each in FEATURES if each.package == "whole_zones")
+    item = "  - {primaries: [{address: 192.0.2.53}], names: [shop.test]}\n"
+    assert not feature.is_used(configure())
+    assert feature.is_used(configure(CONFIGURATION + item))

@@ -1,10 +1,12 @@
 """Tests that a listed subdomain hides no record of the hosted zone that it lies in."""
 
 from dataclasses import replace
+from functools import partial
 
 import pytest
 from support.worlds.served import PROFILE, loaded, write_zones
 
+from rrdns.features.whole_zones.delegations import warning
 from rrdns.features.whole_zones.replacing import with_zones
 from rrdns.features.whole_zones.subdomains import with_subdomain_zones, without_subdomain_zones
 from rrdns.model.names import from_text, to_text
@@ -18,6 +20,8 @@ xlists TXT x
 alias CNAME elsewhere.test.
 moved NS ns.elsewhere.test.
 ns.moved A 192.0.2.2
+ours NS NS1.example.com.
+lower.ours NS ns.elsewhere.test.
 old DNAME elsewhere.test.
 a.old A 192.0.2.3
 """
@@ -88,3 +92,41 @@ def test_changes_are_followed(config):
     assert revise(lambda now: with_zones(now, {}, [SHOP])) == ["lists.other.test"]
     assert revise(lambda now: with_zones(now, {SHOP: config.zones[SHOP]})) == both
     assert revise(lambda now: _listing(now, drop=[LISTS])) == ["lists.other.test"]
+
+
+def _hiding(config):
+    return sorted(to_text(name)[:-1] for name in config.hiding_domains)
+
+
+def test_only_a_delegation_to_other_servers_counts_as_hidden(config):
+    hiding = ["a.b.moved.shop.test", "moved.shop.test"]
+    others = "shop.test", "lists.shop.test", "ours.shop.test", "lower.ours.shop.test"
+    listed = _listing(config, *hiding, *others, "a.example.com")
+    found = with_subdomain_zones(listed)
+    assert _hiding(found) == hiding
+    assert set(found.hiding_domains.values()) == {SHOP}
+    assert "moved.shop.test (in shop.test)" in warning(found.hiding_domains)
+    assert without_subdomain_zones(found) == listed
+
+
+def test_hidden_delegations_follow_lists_and_zones(config):
+    active = with_subdomain_zones(config)
+
+    def revise(change):
+        nonlocal active
+        changed = change(without_subdomain_zones(active))
+        active = with_subdomain_zones(changed, active)
+        assert active == with_subdomain_zones(changed)
+        return _hiding(active)
+
+    both = ["a.b.moved.shop.test", "moved.other.test"]
+    shop, moved = config.zones[SHOP], from_text("moved.shop.test")
+    plain = replace(shop.contents, rrsets={b"": shop.contents.rrsets[b""]})
+    child = replace(shop, apex=moved, contents=plain)
+    assert revise(lambda now: _listing(now, *both)) == both
+    assert revise(lambda now: _listing(now, "lists.shop.test")) == both
+    for other in ({SHOP: replace(shop, contents=plain)}, {moved: child}):
+        assert revise(partial(with_zones, put=other)) == both[1:]
+        assert revise(lambda now: with_zones(now, {SHOP: shop}, [moved])) == both
+    assert revise(lambda now: with_zones(now, {}, [SHOP])) == both[1:]
+    assert revise(lambda now: _listing(now, drop=[from_text(both[1])])) == []
