@@ -70,14 +70,16 @@ class RolloverSteps(Component):
         await self.peers.start(stack)
 
     async def write(self, changed: Iterable[Key]) -> None:
-        """Write keys to their files; raises KeyFileError."""
+        """Write the keys of one step to their files, all or none; raises KeyFileError."""
         directory = KeyDirectory(Path(self._publisher.config.dnssec.keys or ""))
+        keys = []
         for key in changed:
             timing = key.timing
             if timing.sync_publish == HELD:
                 # This first key is rolled or withdrawn before it was in CDS, so it never will be.
                 timing = replace(timing, sync_publish=timing.sync_delete)
-            await asyncio.to_thread(directory.write, replace(key, timing=timing))
+            keys.append(replace(key, timing=timing))
+        await asyncio.to_thread(directory.write, *keys)
 
     async def confirm(self, times: Mapping[Holder, int]) -> None:
         """Set the times up to which steps are confirmed, and serve the keys as they are now."""

@@ -140,6 +140,5 @@ def like_others(config: Config, holder: Holder, found: Mapping[Holder, Keys], no
 def take(directory: KeyDirectory, holder: Holder, keys: Iterable[Key]) -> Keys:
     """Write copies of keys for a zone or profile, and return them; raises KeyFileError."""
     copies = tuple(replace(key, owner=owner_of(holder)) for key in keys)
-    for key in copies:
-        directory.write(key)
+    directory.write(*copies)
     return copies

@@ -8,6 +8,7 @@ from support.stages.control_stub import ControlStub
 from support.stages.verbs import Rrdns
 from support.worlds.signing import USED, make_key
 
+from rrdns.features.dnssec import key_directory
 from rrdns.features.dnssec.key_directory import KeyDirectory
 from rrdns.features.dnssec.zones import owner_of
 from rrdns.model.names import from_text
@@ -124,3 +125,23 @@ def test_a_key_of_another_server_is_taken_over(
     file = file.rename(tmp_path / "Kother.test.+013+00001.private")
     done = rrdns("dnssec", "import", "example.com", str(file))
     assert (done.exit_code, "this is a key of other.test" in done.stderr) == (2, True)
+
+
+@pytest.mark.parametrize("verb", ["generate", "import"])
+def test_a_command_that_fails_leaves_no_key(
+    rrdns: Rrdns, config_path: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, verb: str
+) -> None:
+    text = config_path.read_text().replace("  example.com:\n", "  example.com:\n    dnssec: true\n")
+    config_path.write_text(f"{text}dnssec: {{keys: {tmp_path}/keys}}\n")
+    file, write = tmp_path / "exported", key_directory.replace_file
+    file.write_text(make_key(from_text("example.com.")).private_text())
+
+    def write_one_file(path: Path, text: str, mode: int) -> None:
+        if any(path.parent.iterdir()):
+            raise OSError(28, "No space left on device")
+        write(path, text, mode)
+
+    monkeypatch.setattr(key_directory, "replace_file", write_one_file)
+    done = rrdns("dnssec", verb, "example.com", *([str(file)] if verb == "import" else []))
+    assert (done.exit_code, "No space left" in done.stderr) == (1, True)
+    assert not list((tmp_path / "keys").iterdir())
