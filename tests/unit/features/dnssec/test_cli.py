@@ -58,6 +58,19 @@ def test_records_for_the_parent(
     assert rrdns("dnssec", "ds", "example.com", *words).stdout == shown
 
 
+@pytest.mark.parametrize("names", [(), ("customer.test",)])
+def test_ds_warns_of_unsigned_answers(rrdns: Rrdns, stub: ControlStub, names: tuple[str]) -> None:
+    for until in (None, 4_000_000_000):
+        zone = {**ZONE, "unsigned_until": until}
+        stub.replies["GET", PLACE] = 200, {"zones": [zone]}
+        stub.replies["GET", f"{PLACE}/customer.test"] = 200, zone
+        done = rrdns("dnssec", "ds", *names)
+        name, _, record = done.stdout.partition(". ")
+        assert (done.exit_code, record) == (0, "IN DS 9369 13 2 AB\n")
+        assert (f"may hold unsigned answers for {name}," in done.stderr) == bool(until)
+    assert "before 2096-10-0" in done.stderr
+
+
 def test_a_profile_has_no_ds_of_its_own(rrdns: Rrdns, stub: ControlStub) -> None:
     stub.replies["GET", f"{PLACE}/profile:default"] = 200, {**ZONE, "records": {}}
     done = rrdns("dnssec", "ds", "profile:default")
