@@ -29,6 +29,7 @@ class Alert:
     - `group`: the ID of the notification group in which the alert fired; None while it is pending.
     - `sent_as`: the server's name in that notification; empty while the alert is pending.
     - `sent_at`: when the firing alert was last sent, in Unix seconds.
+    - `is_taken_over`: whether this server sent it because another cluster member's channels failed.
     """
 
     key: Key
@@ -39,6 +40,7 @@ class Alert:
     group: str | None = None
     sent_as: str = ""
     sent_at: float = 0.0
+    is_taken_over: bool = False
 
 
 class Change(NamedTuple):

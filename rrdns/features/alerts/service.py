@@ -26,7 +26,7 @@ from rrdns.features.alerts.messages import Conditions
 from rrdns.features.alerts.model import ALERTS, AlertSettings, Key
 from rrdns.features.alerts.queue import AlertQueue, reassigned
 from rrdns.features.alerts.rules import TEST
-from rrdns.features.alerts.sharing import Sharing, sent_by_this_server
+from rrdns.features.alerts.sharing import Sharing, failed_on_this_server, sent_by_this_server
 from rrdns.features.alerts.status import AlertStatus, document
 from rrdns.features.alerts.store import AlertFile, SavedAlerts
 from rrdns.features.cluster import COMPONENT as CLUSTER
@@ -70,7 +70,7 @@ class Alerts(Component):
     - `view`: returns the server's current state.
     - `open_file`: returns the file that records sent alerts, or None to save nothing.
     - `share_sent`: called with the cluster-wide names of the alerts that this server has sent on
-      behalf of its cluster.
+      behalf of its cluster, and of those that none of its channels could deliver.
     - `cluster`: returns the state of this server's cluster, or None if it is in none.
     """
 
@@ -220,7 +220,11 @@ class Alerts(Component):
         )
         self._alerts = change.alerts
         if cluster is not None:
-            self._share_sent(sent_by_this_server(change.alerts, conditions.is_shared))
+            failed = set.intersection(*(queue.failed_groups for queue in self._queues.values()))
+            self._share_sent(
+                sent_by_this_server(change.alerts, conditions.is_shared)
+                | failed_on_this_server(change.alerts, conditions.is_shared, failed)
+            )
         for message in messages:
             for queue in self._queues.values():
                 queue.add(message)
@@ -263,7 +267,7 @@ def _judge(
         return conditions.after_seconds(key[0]) + sharing.patience_seconds(key)
 
     def ours(alerts: Iterable[Alert]) -> list[Alert]:
-        return [each for each in alerts if sharing.is_ours(each.key)]
+        return [each for each in alerts if each.is_taken_over or sharing.is_ours(each.key)]
 
     before = sharing.with_those_of_others(before, has_returned=has_returned)
     change = advance_alerts(
@@ -271,14 +275,20 @@ def _judge(
     )
     messages = []
     group = f"{view.unix_now:.3f}"
-    if begun := ours(change.begun):
-        messages.append(conditions.message(view, begun, group))
     # Mark the new alerts as sent. An alert that another cluster member sends gets the empty string
     # as its notification group.
     alerts = dict(change.alerts)
     for each in change.begun:
         own_group = group if sharing.is_ours(each.key) else ""
         alerts[each.key] = replace(each, group=own_group, sent_as=view.name, sent_at=view.unix_now)
+    taken_over = [
+        replace(each, group=group, sent_as=view.name, sent_at=view.unix_now, is_taken_over=True)
+        for each in alerts.values()
+        if sharing.must_take_over(each)
+    ]
+    alerts |= {each.key: each for each in taken_over}
+    if begun := ours(change.begun) + taken_over:
+        messages.append(conditions.message(view, begun, group))
     clearing = alerts.keys() - results.values.keys() - set(results.unsure)
     for group, ended in groupby(sorted(ours(change.ended), key=_group), key=_group):
         # Receivers close an incident when its group is resolved, so include the group's alerts that

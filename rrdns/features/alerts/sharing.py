@@ -1,9 +1,10 @@
 """Chooses which cluster member sends the notification for an alert that all members see."""
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Collection, Mapping
 from dataclasses import replace
 
 from rrdns.features.alerts.lifecycle import TOGETHER_SECONDS, Alert
+from rrdns.features.alerts.messages import group_key
 from rrdns.features.alerts.model import Key, common_name
 from rrdns.features.cluster.model import CLUSTER
 from rrdns.features.cluster.state import Cluster
@@ -11,6 +12,8 @@ from rrdns.web.view import View
 
 # Allowance for members evaluating the rules at slightly different times.
 _OTHER_SECONDS = 5.0
+# Precedes the name of an alert that a member could not deliver.
+_FAILED = "!"
 
 
 def sent_by_this_server(
@@ -21,11 +24,24 @@ def sent_by_this_server(
     return frozenset(map(common_name, sent))
 
 
+def failed_on_this_server(
+    alerts: Mapping[Key, Alert], is_shared: Callable[[str], bool], failed_groups: Collection[str]
+) -> frozenset[str]:
+    """Return the names that ask the other members to send the alerts in `failed_groups`."""
+    return frozenset(
+        _FAILED + common_name(key)
+        for key, each in alerts.items()
+        if each.group and is_shared(key[0]) and group_key(each.sent_as, each.group) in failed_groups
+    )
+
+
 class Sharing:
     """Decides which alerts this server sends; `is_shared` identifies cluster-wide rules.
 
     The sender is chosen from the members that have a notification channel and monitor the alert's
-    address. The longest-running one is chosen, because it knows what was already sent.
+    address. The longest-running one is chosen, because it knows what was already sent. If
+    it reports that all its channels failed, every other member sends the alert. Silence is no such
+    report: members notice a condition at different times, and a channel may just be slow.
 
     A member that is cut off from etcd also sends, but waits for one lease period first. It may only
     have been paused, and another member may have sent the alert meanwhile.
@@ -63,6 +79,12 @@ class Sharing:
         if address not in self._senders:
             self._senders[address] = self._choose_sender(address)
         return self._senders[address] == self._cluster.name
+
+    def must_take_over(self, alert: Alert) -> bool:
+        """Return whether this server left an alert to a member that could not deliver it."""
+        if self._cluster is None or alert.group is None or (alert.group and alert.sent_as):
+            return False
+        return _FAILED + common_name(alert.key) in self._cluster.sent_alerts
 
     def _choose_sender(self, address: str | None) -> str | None:
         cluster = self._cluster

@@ -38,6 +38,7 @@ class AlertFile:
                 "told": each.group,
                 "told_as": each.sent_as,
                 "sent_at": each.sent_at,
+                "taken_over": each.is_taken_over,
             }
             for (rule, labels), each in kept.alerts.items()
         ]
@@ -69,4 +70,5 @@ def _restored(entry: Mapping[str, Any]) -> Alert:
         # `instance`.
         sent_as=str(entry.get("told_as", dict(labels).get("instance", ""))),
         sent_at=float(entry.get("sent_at", entry["began"])),
+        is_taken_over=entry.get("taken_over") is True,
     )

@@ -22,7 +22,7 @@ from rrdns.features.alerts import messages as web
 from rrdns.features.alerts import queue as alert_queue
 from rrdns.features.alerts import service
 from rrdns.features.alerts import sharing as alertsharing
-from rrdns.features.alerts.channels import HookError, PartialDeliveryError
+from rrdns.features.alerts.channels import HookError, PartialDeliveryError, RefusedError
 from rrdns.features.alerts.lifecycle import Alert
 from rrdns.features.alerts.messages import Conditions, RuleResults, mail
 from rrdns.features.alerts.model import ALERTS, AlertSettings
@@ -412,6 +412,36 @@ async def test_an_alert_that_a_peer_sent_is_not_sent_again(inbox: Inbox) -> None
         stage.cluster = member("ns2", "ns2")
         await stage.settled()
     assert inbox.said == [("firing", NODE)]
+
+
+@pytest.mark.parametrize(
+    ("broken", "kind"),
+    [(0, HookError), (1, HookError), (2, HookError), (2, RefusedError), (2, PartialDeliveryError)],
+)
+async def test_another_member_sends_only_if_all_channels_of_the_sender_fail(
+    inbox: Inbox, monkeypatch: pytest.MonkeyPatch, kind: type[HookError], broken: int
+) -> None:
+    channels = [Inbox(), Inbox()]
+    for each in channels[:broken]:
+        each.trouble, each.kind = "no money", kind
+    hooks = iter([list(zip("ab", channels, strict=True)), [("command", inbox)]])
+    monkeypatch.setattr(alerthooks, "hooks", lambda _: next(hooks))
+    async with Stage(None) as sender, Stage(None) as other:
+
+        def share(names: frozenset[str]) -> None:
+            other.cluster = member("ns2", "ns1", "ns2")._replace(sent_alerts=names)
+
+        share(frozenset())
+        sender.cluster, sender.part._share_sent = member("ns1", "ns1", "ns2"), share
+        sender.view, other.view = (replace(cluster(), name=name) for name in ("ns1", "ns2"))
+        await until(lambda: other.part.state.alerts)
+        await sender.settled()
+        await other.settled()
+        sender.view, other.view = make_view(name="ns1"), make_view(name="ns2")
+        await until(lambda: not other.part.state.alerts)
+        await other.settled()
+    assert inbox.said == ([("firing", NODE), ("resolved", NODE)] if broken == 2 else [])
+    assert len({message["groupKey"] for message in inbox.messages}) <= 1
 
 
 @pytest.mark.parametrize("seen", [member("ns1", "ns1", "ns2"), member("ns2", "ns1", alone=True)])

@@ -1,3 +1,4 @@
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -8,7 +9,7 @@ from rrdns.features.alerts.store import NOTHING, AlertFile, SavedAlerts
 ALERT = Alert(
     ("Down", frozenset({("node", "filter1")})), 1.0, 1000.0, 30.0, 5.0, "1030", sent_at=1030.0
 )
-KEPT = SavedAlerts({ALERT.key: ALERT}, {"mail": [{"version": "4"}]})
+KEPT = SavedAlerts({ALERT.key: replace(ALERT, is_taken_over=True)}, {"mail": [{"version": "4"}]})
 
 
 def test_sent_alerts_survive_a_restart(tmp_path: Path) -> None:
