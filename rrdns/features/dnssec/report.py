@@ -35,13 +35,20 @@ def describe(
     }
 
 
-def records(apex: Name, keys: Sequence[Key], now: int) -> dict[str, list[str]]:
-    """Return the DS records (by digest type) and the DNSKEY to submit to the parent, as text."""
+def offered(keys: Sequence[Key], now: int) -> Sequence[Key]:
+    """Return the keys whose DS is to be submitted to the parent."""
     active = [key for key in keys if key.is_entry_point and key.is_active(now)]
     # A first key may be rolled while its CDS waits for a name server, which may lack the new one.
     held = [key for key in active if key.timing.sync_publish == HELD]
     old = [key for key in held if key.timing.sync_delete is not None]
-    wanted = wanted_at_parent(keys, now) or old or active
+    # The successor of a lost key is not in CDS yet, while the key before them has already left it.
+    staying = [key for key in active if (key.timing.sync_delete or HELD) > now]
+    return wanted_at_parent(keys, now) or old or staying or active
+
+
+def records(apex: Name, keys: Sequence[Key], now: int) -> dict[str, list[str]]:
+    """Return the DS records (by digest type) and the DNSKEY to submit to the parent, as text."""
+    wanted = offered(keys, now)
     found = {
         name: [_ds_text(ds_rdata(apex, key, digest)) for key in wanted]
         for name, digest in DIGESTS.items()
