@@ -83,7 +83,7 @@ async def test_records_missing_on_a_peer_are_described(tmp_path: Path) -> None:
     ("before", "after", "name", "wanted"),
     [
         ("role: primary", "ttl: 77, role: primary", "mx1", ("TTL 60", "TTL 77")),
-        # The SOA's EXPIRE is ignored: it matters only to secondaries, and differs between releases.
+        # The SOA's EXPIRE is ignored: it matters only to secondaries.
         (
             "    records",
             "    soa: {refresh: 77, expire: 5d}\n    records",
