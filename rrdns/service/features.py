@@ -15,6 +15,7 @@ from rrdns.process.threads import run_in_thread
 from rrdns.service.answers import Answers
 from rrdns.service.checks import NodeChecks
 from rrdns.service.component import Component
+from rrdns.service.former_ttls import FormerTtls
 from rrdns.service.lists.domain_lists import DomainLists
 from rrdns.service.lists.domains import Domains
 from rrdns.service.overrides import OperatorOverrides
@@ -43,6 +44,7 @@ class Context:
     domains: Domains
     reloads: Reloads
     overrides: OperatorOverrides
+    former_ttls: FormerTtls
     checking: NodeChecks
     resets: NodeResets
     answers: Answers

@@ -85,7 +85,7 @@ def test_a_kill_in_the_middle_of_a_write_loses_nothing_that_was_acknowledged(
     assert {file.name for file in state.iterdir()} <= {
         "accepted.json", "accepted.tmp", "accepted.zip", "health.json", "health.tmp",
         "history.json", "history.tmp", "overrides.json", "overrides.tmp", "serials.json",
-        "serials.tmp",
+        "serials.tmp", "ttls.json", "ttls.tmp",
     }  # fmt: skip
 
 

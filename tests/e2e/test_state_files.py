@@ -58,7 +58,7 @@ IRREPLACEABLE = {API_LIST, "overrides.json", "dnssec.json"}
 REBUILT = {
     "accepted.json", "accepted.zip", "alerts.json", "audit.json", "health.json", "history.json",
     "journals", "orders.json", "others.json", "seals", "serials.json", "tlsa.json",
-    "transferred.sqlite", "zone-files.sqlite",
+    "transferred.sqlite", "ttls.json", "zone-files.sqlite",
 }  # fmt: skip
 DOMAINS = [f"customer{number}.test" for number in range(20)]
 
