@@ -28,5 +28,8 @@ class SignedFile:
 
     def save(self, contents: memory.Memory) -> None:
         """Replace the file. Raises OSError."""
+        if guard(self.path).reread is not None and guard(self.path).inspect():
+            # A file that was just restored must be merged first.
+            guard(self.path).refuse_until_reread()
         with guard(self.path).writing():
             replace_file(self.path, memory.write_memory(contents))
