@@ -1,6 +1,7 @@
 """Tests that a failing domain source is always retried, with growing delays."""
 
 import asyncio
+import math
 import time
 from collections.abc import Callable
 
@@ -166,7 +167,7 @@ async def test_a_reload_tries_one_that_failed_at_once(
     try:
         await following.tried.wait()
         assert following.state.trouble == "a wrong password"
-        following.recheck()
-        await until(lambda: following.state.trouble is None, "it works")
+        assert await following.refetch(math.inf)
+        assert following.state.trouble is None
     finally:
         following.close()
