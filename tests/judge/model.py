@@ -66,8 +66,8 @@ class Model:
         """Note that the server has read all sources again, after the operator `accepted` some."""
         offered = self.offered(panel)
         for name in self.held.keys() & self.sources:
-            # The version that was held back can be accepted even if its source has failed since.
-            if name in held or name in accepted or EVERYTHING in accepted:
+            # Only a catalog can be accepted after its source has failed.
+            if name in held or (name == CATALOG and name in accepted):
                 offered.setdefault(name, self.held[name])
         self.held = {name: each for name, each in offered.items() if name in held}
         self.good |= {name: each for name, each in offered.items() if name not in held}
@@ -119,7 +119,7 @@ def check_losses(
         if not lost or source in accepted:
             continue
         about = f"property 4: {source} has lost {len(lost)} of {len(domains)} domains"
-        assert not _is_much(lost, domains), about
+        assert not is_much(lost, domains), about
         # A source that is turned off takes its domains along, whatever becomes of their profile.
         is_off = ("sql" if source.startswith("sqlite:") else source) in after.active.off
         if source not in (*HOSTED, "configuration", *FILES) and not is_off:
@@ -142,7 +142,7 @@ def check_held(model: Model, offered: Mapping[str, Collection[str]], held: Colle
         taken = in_files if source == CATALOG else set()
         old, new = supplied.get(source, {}).keys() - taken, set(offered[source]) - taken
         assert old - new, f"property 7: {source} is held back, but has lost nothing"
-        assert not new or _is_much(old - new, old), (
+        assert not new or is_much(old - new, old), (
             f"property 7: {source} is held back for {len(old - new)} of {len(old)} domains"
         )
 
@@ -162,5 +162,6 @@ def check_refusal(model: Model, setup: Setup) -> None:
     assert count > _FEW or is_emptied or is_renamed, f"property 7: refused for {count} domains"
 
 
-def _is_much(lost: Collection[str], domains: Collection[str]) -> bool:
+def is_much(lost: Collection[str], domains: Collection[str]) -> bool:
+    """Return whether a list would be held back for this loss."""
     return len(lost) > max(_FEW, len(domains) / 10)
