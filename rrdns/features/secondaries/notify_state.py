@@ -4,13 +4,15 @@ import asyncio
 import contextlib
 import ipaddress
 import socket
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from enum import Enum, auto
 
 from rrdns.dns.tsig import Chain
 from rrdns.features.secondaries.differences import serial_of
 from rrdns.model.endpoints import Endpoint
+from rrdns.model.names import Name
+from rrdns.model.serials import is_newer
 from rrdns.model.zones import RRset
 
 MAX_IN_FLIGHT = 100
@@ -21,6 +23,8 @@ PROMPT_FOR_MORE = 4
 # A zone whose NOTIFY has been outstanding for this long no longer delays further bulk
 # notifications. It counts only against the much higher limit on tracked zones.
 _LATE_SECONDS = 60.0
+# The time that a secondary gets to apply a transfer.
+APPLY_SECONDS = 5.0
 
 
 class NotifyWindow:
@@ -84,6 +88,69 @@ class PendingZone:
     def is_late(self) -> bool:
         """Whether the zone has been outstanding for more than a minute."""
         return self.delay_seconds >= _LATE_SECONDS
+
+
+@dataclass(slots=True)
+class _Transfer:
+    serial: int
+    made_at: float
+    timer: asyncio.TimerHandle | None = None
+    is_due: bool = False
+
+
+class UnconfirmedTransfers:
+    """The zones that a secondary has fetched, but has not yet been seen to serve.
+
+    - `ask` is called with a zone once the secondary has had time to apply its transfer.
+    - `unapplied`: the zones of which it still served an older version after that time, each with
+      whether that has lasted for more than a minute. Fetching them again changes nothing here.
+    """
+
+    def __init__(self, ask: Callable[[Name], None]) -> None:
+        self.unapplied: dict[Name, bool] = {}
+        self._ask = ask
+        self._oldest: dict[Name, _Transfer] = {}
+
+    def __contains__(self, zone: Name) -> bool:
+        return zone in self._oldest
+
+    def __len__(self) -> int:
+        return len(self._oldest)
+
+    def note_transfer(self, zone: Name, serial: int) -> None:
+        """Record a transfer, and schedule the query that confirms it."""
+        loop = asyncio.get_running_loop()
+        transfer = self._oldest.setdefault(zone, _Transfer(serial, loop.time()))
+        if transfer.timer is None:
+            transfer.timer = loop.call_later(APPLY_SECONDS, self._on_timer, zone)
+
+    def _on_timer(self, zone: Name) -> None:
+        transfer = self._oldest[zone]
+        transfer.timer, transfer.is_due = None, True
+        self._ask(zone)
+
+    def note_older(self, zone: Name, serial: int | None) -> None:
+        """Record that the secondary serves an outdated `serial`; None if the zone is not loaded."""
+        transfer = self._oldest.get(zone)
+        if transfer is None:
+            return
+        if serial is not None and not is_newer(transfer.serial, serial):
+            self.forget(zone)
+        elif transfer.is_due:
+            seconds = asyncio.get_running_loop().time() - transfer.made_at
+            self.unapplied[zone] = seconds >= _LATE_SECONDS
+
+    def forget(self, zone: Name) -> None:
+        """Stop waiting for a confirmation."""
+        self.unapplied.pop(zone, None)
+        transfer = self._oldest.pop(zone, None)
+        if transfer is not None and transfer.timer is not None:
+            transfer.timer.cancel()
+
+    def clear(self) -> None:
+        """Forget all zones."""
+        for zone in list(self._oldest):
+            self.forget(zone)
 
 
 def socket_to(endpoint: Endpoint, source: str | None) -> socket.socket:
