@@ -309,3 +309,26 @@ def test_old_mx_hosts_reach_a_secondary_only_for_failover(kind, lab) -> None:
     wait_for_nodes(2, 3)
     good.kill()
     wait_for_nodes(2, 9)
+
+
+@pytest.mark.parametrize("kind", ["bind", "knot"])
+def test_a_restored_server_without_peers_waits_for_the_later_domains(lab, tmp_path: Path) -> None:
+    server, _, place = lab
+    config = json.loads(server.path.read_text())
+    del config["peers"]
+    server.path.write_text(json.dumps(config))
+    server.run("domain", "add", DOMAINS[0])
+    wait_for_domains(place, 1)
+    server.stop()
+    shutil.copytree(server.directory, tmp_path / "backup")
+    server.start()
+    for name in DOMAINS[1:5]:
+        server.run("domain", "add", name)
+    wait_for_domains(place, 5)
+    server.stop()
+    server.directory.rename(tmp_path / "lost")
+    (tmp_path / "backup").rename(server.directory)
+    server.start()
+    server.wait_for_status("and 3 more, which this server lacks")
+    server.run("domain", "add", *DOMAINS[1:])
+    wait_for_domains(place, len(DOMAINS))

@@ -244,6 +244,40 @@ async def test_a_restored_backup_serves_newer_serials(clock: Clock, path: Path) 
         assert catalog[0] == catalog[1]
 
 
+@pytest.mark.parametrize(("more", "step"), [("", 1), ("peers: {servers: [192.0.2.7]}\n", 0)])
+async def test_a_restored_api_list_without_peers_offers_the_next_serial(
+    clock, path, monkeypatch, more, step
+):
+    monkeypatch.setattr(module, "may_miss_changes", lambda _: True)
+    path.write_text(path.read_text() + more)
+    async with running(path) as server:
+        before = server.serials()[3]
+    saved = path.parent / "state/serials.json"
+    shutil.copy(saved.rename(path.parent / "backup.json"), saved)
+    clock.now += 100
+    for _ in ("restored", "restarted"):
+        async with running(path) as server:
+            assert server.serials()[3] == before + step
+
+
+@pytest.mark.parametrize(
+    ("more", "skips"), [("", True), ("peers: {servers: [192.0.2.7]}\n", False)]
+)
+async def test_a_crash_without_peers_skips_unsaved_catalog_serials(clock, path, more, skips):
+    path.write_text(path.read_text() + more)
+    for name in ("provisional", "established"):
+        async with running(path):
+            write(path, "[customer.test,", f"[{name}.test, customer.test,")
+            path.write_text(path.read_text() + more)
+    async with running(path) as server:
+        saved = server.serials()[3]
+    # A log beside the file shows that the file was not written at a shutdown.
+    (path.parent / "state/serials.log").touch()
+    path.write_text(path.read_text().replace("established.test", "unsaved.test"))
+    async with running(path) as server:
+        assert server.serials()[3] == saved + 1 + 4096 * skips
+
+
 async def test_beside_a_peer_old_files_get_no_new_serials(clock: Clock, path: Path) -> None:
     path.write_text(path.read_text() + "peers: {servers: [192.0.2.7]}\n")
     written_at = clock.now - 86400
