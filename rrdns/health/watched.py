@@ -30,11 +30,16 @@ _OVERDUE_SHARE: Final = 0.8
 Passed = dict[bool, float]
 
 
+def place_of(target: Target, used_by: str) -> str:
+    """Return the first node and role that use a target, as ``NODE/ROLE``, or else its address."""
+    place = used_by.partition(",")[0]
+    # As in selection, an address that is listed directly on a host is a node of its own.
+    return place if place and place.partition("/")[2] != OWN_ADDRESS else target.address
+
+
 def node_of(target: Target, used_by: str) -> str:
     """Return the name of the first node that uses a target, or else its address."""
-    node, _, role = used_by.partition(",")[0].partition("/")
-    # As in selection, an address that is listed directly on a host is a node of its own.
-    return node if node and role != OWN_ADDRESS else target.address
+    return place_of(target, used_by).partition("/")[0]
 
 
 @dataclass(slots=True, eq=False)

@@ -18,7 +18,7 @@ from dataclasses import replace
 from rrdns.health.events import describe_target
 from rrdns.health.isolation import Blindness, blindness
 from rrdns.health.state import TargetState, carried_over, expired, overridden, reset
-from rrdns.health.watched import node_of
+from rrdns.health.watched import place_of
 from rrdns.model.assessment import Assessment, Assessments
 from rrdns.model.targets import CheckKind, Reason, Target, TargetKey, Verdict
 from rrdns.prober.messages import Line, Outvoted, Overridden, ProbeNow, Report, Reset, Watch
@@ -140,8 +140,8 @@ class Supervisor:
 
     def _carry_over(self, states: States, *, is_reload: bool) -> None:
         targets, used_by, now = self._watch.targets, self._watch.used_by, time.monotonic()
-        nodes = {each.key: node_of(each, used_by.get(each.key, "")) for each in targets}
-        self.states = carried_over(states, targets, now, is_reload=is_reload, nodes=nodes)
+        places = {each.key: place_of(each, used_by.get(each.key, "")) for each in targets}
+        self.states = carried_over(states, targets, now, is_reload=is_reload, places=places)
         self._assessments = {key: state.assessment for key, state in self.states.items()}
 
     def set_overrides(self, overrides: Mapping[TargetKey, Verdict]) -> None:

@@ -57,6 +57,11 @@ class VerdictFile:
             for key, state in states.items()
             if state.must_pass
         ]
+        in_maintenance = [
+            {**_key_entry(key), "place": state.place, "should_pass": state.should_pass}
+            for key, state in states.items()
+            if state.must_pass or state.should_pass
+        ]
         refusals = [
             {**_key_entry(key), **_refusals_entry(state.memory, offset)}
             for key, state in states.items()
@@ -72,6 +77,7 @@ class VerdictFile:
             "targets": targets,
             "refused_samples": memories,
             "must_pass": owed,
+            "in_maintenance": in_maintenance,
             "new": [_key_entry(key) for key, state in states.items() if state.is_new],
             "postmaster_refusals": refusals,
             "spellings": spellings,
@@ -86,6 +92,7 @@ class VerdictFile:
         sections: dict[str, Callable[[TargetState, Entry], TargetState]] = {
             "refused_samples": _with_memory,
             "must_pass": _with_owed_checks,
+            "in_maintenance": _in_maintenance,
             "new": lambda state, _: _pending(replace(state, is_new=True)),
             "postmaster_refusals": partial(_with_refusals, monotonic_now, unix_now),
             "spellings": partial(_with_spellings, monotonic_now, unix_now),
@@ -166,6 +173,10 @@ def _with_memory(state: TargetState, entry: Entry) -> TargetState:
 
 def _with_owed_checks(state: TargetState, entry: Entry) -> TargetState:
     return _pending(replace(state, must_pass=frozenset(map(CheckKind, entry["checks"]))))
+
+
+def _in_maintenance(state: TargetState, entry: Entry) -> TargetState:
+    return replace(state, place=str(entry["place"]), should_pass=bool(entry["should_pass"]))
 
 
 def _pending(state: TargetState) -> TargetState:

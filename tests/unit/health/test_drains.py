@@ -4,17 +4,20 @@ from dataclasses import replace
 
 import pytest
 
-from rrdns.health.state import new_state, next_seconds, overridden, reset, step
+from rrdns.health.state import carried_over, new_state, next_seconds, overridden, reset, step
 from rrdns.model.targets import (
     AgentSettings,
     Check,
     CheckKind,
+    Memory,
     ProbeResult,
     ProbeSettings,
     Reason,
+    Target,
     TransactionSettings,
     Verdict,
 )
+from rrdns.store.verdicts import VerdictFile
 
 SETTINGS = ProbeSettings(transaction=TransactionSettings(), agent=AgentSettings())
 KINDS = {"f": CheckKind.FAST, "t": CheckKind.TRANSACTION, "a": CheckKind.AGENT}
@@ -112,3 +115,58 @@ def test_a_target_without_checks_returns_at_once():
 def test_a_reset_discards_failures_and_owed_checks_but_no_drain(events, label, is_drained):
     state = after(events)
     assert (state.assessment.label, state.is_drained) == (label, is_drained)
+
+
+DEFAULT_CHECK = ProbeSettings(transaction=TransactionSettings(is_implicit=True))
+ACCEPTED = Memory(null_sender=True, postmaster=True)
+
+
+def successor(events, target, place="n1/primary", directory=None):
+    """Return the state of a target that replaces another; with a directory, at a restart."""
+    old = replace(after(events, target.settings), memory=ACCEPTED, place="n1/primary")
+    states = {Target("192.0.2.1", DEFAULT_CHECK).key: old}
+    if directory:
+        VerdictFile(directory).save(states, 9.0, 1000.0)
+        states = VerdictFile(directory).restore(9.0, 1000.0)
+    places = {target.key: place}
+    return carried_over(states, [target], 9.0, is_reload=not directory, places=places)[target.key]
+
+
+@pytest.mark.parametrize("is_restart", [False, True])
+@pytest.mark.parametrize("events", ["f+ t+ drain", "f+ t+ drain undrain f+ t?"])
+@pytest.mark.parametrize(
+    "target",
+    [Target("192.0.2.2", DEFAULT_CHECK), Target("192.0.2.1", replace(DEFAULT_CHECK, port=26))],
+    ids=["address", "port"],
+)
+def test_a_node_that_moves_in_a_drain_should_pass_as_before(tmp_path, is_restart, events, target):
+    state = successor(events, target, directory=tmp_path if is_restart else None)
+    assert (state.should_pass, state.memory) == (True, ACCEPTED)
+
+
+@pytest.mark.parametrize("is_restart", [False, True])
+def test_a_new_address_in_a_drain_must_pass_the_configured_check(tmp_path, is_restart):
+    target = Target("192.0.2.2", SETTINGS)
+    state = successor("f+ t+ a+ drain", target, directory=tmp_path if is_restart else None)
+    for kind, result in ("f+", "a+", "t?"):
+        state = step(state, KINDS[kind], RESULTS[result], 10.0, SETTINGS)
+    assert state.assessment.is_pending
+
+
+@pytest.mark.parametrize(
+    ("events", "address", "place"),
+    [
+        ("f+ t+", "192.0.2.2", "n1/primary"),
+        ("f+ t+ drain undrain f+ t+", "192.0.2.2", "n1/primary"),
+        ("f+ t+ drain", "192.0.2.2", "n2/primary"),
+        ("f+ t+ drain", "192.0.2.2", "n1/backup"),
+        ("f+ t+ drain", "2001:db8::2", "n1/primary"),
+    ],
+)
+def test_any_other_new_address_has_no_past(events, address, place):
+    state = successor(events, Target(address, DEFAULT_CHECK), place)
+    assert (state.should_pass, state.must_pass, state.memory) == (False, frozenset(), Memory())
+
+
+def test_a_reset_keeps_the_place():
+    assert reset(replace(after("f+"), place="n1/primary"), 1.0, SETTINGS).place == "n1/primary"

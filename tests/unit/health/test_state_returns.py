@@ -88,7 +88,7 @@ def test_only_a_node_that_joins_a_fleet_is_new(nodes, is_new):
     targets = {number: Target(f"192.0.2.{number}", SETTINGS) for number in (1, 2)}
     before = {targets[1].key: new_state(SETTINGS, 0.0)}
     names = {targets[number].key: name for number, name in nodes.items()}
-    after = carried_over(before, map(targets.get, nodes), 1.0, is_reload=True, nodes=names)
+    after = carried_over(before, map(targets.get, nodes), 1.0, is_reload=True, places=names)
     added = after[targets[2].key]
     assert added.assessment.is_pending
     assert added.is_new is reset(added, 2.0, SETTINGS).is_new is is_new

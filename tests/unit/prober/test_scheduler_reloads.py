@@ -77,3 +77,11 @@ async def test_an_address_that_can_be_checked_stays_pending_beside_one_that_is_u
         stage.scheduler.set_targets([TARGET, slow], pending, nodes)
         await asyncio.sleep(10)
         assert (stage.health(), stage.health(slow.address)) == ("up", "pending")
+
+
+async def test_the_state_follows_a_node_that_is_renamed():
+    scheduler = Scheduler(concurrency=1, on_change=lambda *_: None, prober=hang, clock=now)
+    for name in ("old", "new"):
+        scheduler.set_targets([TARGET], used_by={TARGET.key: f"{name}/primary"})
+    await scheduler.close()
+    assert scheduler.states[TARGET.key].place == "new/primary"
