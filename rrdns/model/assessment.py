@@ -52,10 +52,12 @@ class Evidence(NamedTuple):
 
     Both sets have *subjects*. A subject is the name of a check, or of a part of the transaction
     check: "mail", "rcpt", "control" or a sample. One that is in neither set cannot be judged.
+    `is_pending` means that the target has yet to pass its checks on that server.
     """
 
     passed: frozenset[str] = frozenset()
     failed: frozenset[str] = frozenset()
+    is_pending: bool = False
 
 
 def check_of(subject: str) -> CheckKind:

@@ -181,7 +181,7 @@ def test_the_evidence_for_a_cluster(kind, results, passed, failed):
     state = UP
     for result in results:
         state = step(state, kind, result, 1.0, SETTINGS)
-    assert state.assessment.evidence == (set(passed.split()), set(failed.split()))
+    assert state.assessment.evidence[:2] == (set(passed.split()), set(failed.split()))
 
 
 def test_slow_checks_work_without_a_fast_one():
