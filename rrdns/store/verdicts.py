@@ -118,6 +118,7 @@ def _acceptances(memory: Memory) -> Entry:
         "control": memory.control,
         "null_sender": memory.null_sender or None,
         "postmaster": memory.postmaster or None,
+        "sender_rejections": memory.sender_rejections,
         "recipient": memory.recipient,
     }
     return {key: answer for key, answer in answers.items() if answer is not None}
@@ -161,11 +162,13 @@ def _with_spellings(
 
 
 def _with_memory(state: TargetState, entry: Entry) -> TargetState:
+    rejections = entry.get("sender_rejections")
     memory = Memory(
         refused=frozenset(map(Sample, entry["samples"])),
         control=None if entry.get("control") is None else bool(entry["control"]),
         null_sender=bool(entry.get("null_sender") or entry.get("postmaster")),
         postmaster=bool(entry.get("postmaster")),
+        sender_rejections=None if rejections is None else int(rejections),
         recipient=Envelope(*map(str, entry["recipient"])) if entry.get("recipient") else None,
     )
     return replace(state, memory=memory)

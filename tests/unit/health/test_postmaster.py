@@ -1,5 +1,6 @@
 """Tests how the default transaction check is judged, and how often it asks for the postmaster."""
 
+import json
 from itertools import pairwise
 
 import pytest
@@ -95,6 +96,11 @@ def run(letters, *, has_witness=False, addresses=1):
         ("n", (Reason.INCONCLUSIVE, None), None),
         ("+n", (Reason.INCONCLUSIVE, Caution.INCONCLUSIVE), None),
         ("5n", (Reason.INCONCLUSIVE, Caution.INCONCLUSIVE), None),
+        ("nnn", (Reason.INCONCLUSIVE, None), None),
+        ("+nn", (Reason.INCONCLUSIVE, Caution.SENDER_REJECTED), None),
+        ("5nnn", (Reason.INCONCLUSIVE, Caution.SENDER_REJECTED), None),
+        ("+n+n", (Reason.INCONCLUSIVE, Caution.INCONCLUSIVE), None),
+        ("5n5n", (Reason.INCONCLUSIVE, Caution.INCONCLUSIVE), None),
     ],
 )
 def test_only_a_change_counts(letters, expected, last_step):
@@ -306,3 +312,20 @@ def test_the_warning_says_why_a_reply_is_invalid(text, cause):
     result = judge_postmaster(reply, IMPLICIT, new_state(SETTINGS, 0.0).memory, 0.0, Jail(1))
     assert (result.reason, result.warning.caution) == (Reason.OK, Caution.INCONCLUSIVE)
     assert f"got no valid reply{cause};" in result.warning.text
+
+
+@pytest.mark.parametrize(
+    ("is_upgrade", "caution"), [(False, Caution.SENDER_REJECTED), (True, Caution.INCONCLUSIVE)]
+)
+def test_a_rejected_sender_is_urgent_after_a_restart_but_no_upgrade(tmp_path, is_upgrade, caution):
+    file, key = VerdictFile(tmp_path), Target("192.0.2.1", SETTINGS).key
+    file.save({key: run("+nn")[0]}, 100.0, 1000.0)
+    if is_upgrade:
+        document = json.loads(file.path.read_text())
+        del document["refused_samples"][0]["sender_rejections"]
+        file.path.write_text(json.dumps(document))
+    memory = file.restore(100.0, 1000.0)[key].memory
+    for _ in range(3):
+        result = judge_sender(REPLIES["n"], IMPLICIT, memory)
+        assert result.warning.caution is caution
+        memory = result.memory
