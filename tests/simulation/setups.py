@@ -74,6 +74,7 @@ SETUPS = SEARCHED | {
     "all-slow": Setup("samples scanner", at_first="slow-filter"),
     "one-quick": Setup("samples scanner", at_first="slow-filter:2-3"),
     "fleet-five-quick": _fleet("samples scanner", "slow-filter:6-12", ""),
+    "one-dual-stack": Setup("default one-dual-stack"),
     "balancer": Setup("samples scanner fallback", pools=True),
 }
 
@@ -92,6 +93,8 @@ def configuration(setup, count, server="ns1"):
         }
         for number in range(1, count + 1)
     }
+    if "one-dual-stack" in has:
+        nodes["n1"]["primary"].append("2001:db8::1")
     # The HELO name tells the simulated network which server a probe comes from.
     health = {"helo": f"{server}.example.com"}
     health |= {"transaction": SAMPLES} if "samples" in has else {}

@@ -10,7 +10,9 @@ import pytest
 from support.stages.scheduler import VirtualLoop
 from support.waiting import DEADLINE_SECONDS
 
+from rrdns.model.targets import Family
 from rrdns.selection.candidates import Eligibility
+from rrdns.web.concerns import Level
 from simulation import name_servers
 from simulation.lookalikes import LOOKALIKES
 from simulation.network import Network
@@ -163,6 +165,41 @@ async def test_a_flapping_balancer_is_held_out_while_its_fallback_works(network)
     search = Search("balancer", network)
     assert (await search.soon_after(("repair", *flaps))).returned("ns1") == {1, 2, 3}
     assert (await search.soon_after(("repair", *flaps * 2))).returned("ns1") == {1, 2}
+
+
+@pytest.mark.parametrize(
+    ("events", "last_mx"),
+    [("off:1", {1}), ("hung:1", {1}), ("bounces-rcpt:1", set()), ("off:1 drain:1", set())],
+)
+@in_virtual_time
+async def test_senders_without_ipv4_defer_while_the_only_ipv6_node_is_down(
+    network, events, last_mx
+):
+    moment = await Search("one-dual-stack", network).settled(tuple(events.split()))
+    answers = [set().union(*host) for host in moment.answers["ns1"][Family.IPV6]]
+    assert (answers, moment.returned("ns1")) == ([set(), last_mx], {2, 3})
+
+
+@pytest.mark.parametrize(
+    ("events", "is_critical"),
+    [
+        ("no-null-sender:all", True),
+        ("off:1 no-null-sender:2-3", True),
+        ("no-null-sender:all restart@ns1", True),
+        ("no-null-sender:2-3", False),
+        ("no-null-sender:all rebuild@ns1", False),
+        ("no-null-sender:all reset:all", False),
+    ],
+)
+@in_virtual_time
+async def test_the_status_is_critical_if_all_nodes_begin_to_reject_the_sender(
+    network, events, is_critical
+):
+    moment = await Search("default", network).settled(tuple(events.split()))
+    headline = moment.headline("ns1")
+    assert (headline.level is Level.CRITICAL) is is_critical
+    assert headline.flow.startswith("Mail may bounce") is is_critical
+    assert moment.returned("ns1") >= {2, 3}
 
 
 @in_virtual_time
