@@ -142,19 +142,26 @@ def stamp(path: str | os.PathLike[str]) -> Stamp | None:
     return _stamp_of(status)
 
 
-def restamp(path: str, known: Stamp | None) -> Stamp | None:
+def restamp(
+    path: str, known: Stamp | None, checked: dict[str, Stamp] | None = None
+) -> Stamp | None:
     """Return a file's metadata, or `known` if only its ctime has changed, and not its content.
 
-    A new hard link changes the ctime too, and so does a `chown` to the same owner.
+    A new hard link changes the ctime too, and so does a `chown` to the same owner. `checked`
+    collects the checksums of such files, so that the next call need not read them again.
     """
     now = stamp(path)
     if now is None or known is None or now.ctime_ns == known.ctime_ns:
         return now
-    # A pipe has no size, and must not be read again.
-    is_same = replace(now, ctime_ns=known.ctime_ns) == known and (
-        not now.octets or zlib.crc32(read_file(path).data) == known.checksum
-    )
-    return known if is_same else now
+    if replace(now, ctime_ns=known.ctime_ns) != known:
+        return now
+    if not now.octets:
+        # A pipe has no size, and must not be read again.
+        return known
+    checked = {} if checked is None else checked
+    if checked.get(path) != now:
+        checked[path] = replace(now, checksum=zlib.crc32(read_file(path).data))
+    return known if checked[path].checksum == known.checksum else now
 
 
 def _stamp_of(at: os.stat_result, checksum: int | None = None) -> Stamp:

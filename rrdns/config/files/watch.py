@@ -127,6 +127,7 @@ class Watcher:
         self._files = files
         self._reload = reload
         self._refused: Stamps | None = None
+        self._checked: dict[str, Stamp] = {}
         self._reload_seconds = self._rested_at = self._retry_at = 0.0
         self._task: asyncio.Task[None] | None = None
 
@@ -228,6 +229,7 @@ class Watcher:
         known, started = self._files() if some is None else some, time.monotonic()
         before = await self._in_thread(self._stamps, known)
         if some is None:
+            self._checked = {name: at for name, at in self._checked.items() if name in known}
             # Scanning a hundred thousand files takes a second, so delay the next scan.
             ended = time.monotonic()
             self._rested_at = ended + min(_REST_FACTOR * (ended - started), _MAX_REST_SECONDS)
@@ -260,9 +262,8 @@ class Watcher:
                 after if some is None else await self._in_thread(self._stamps, self._files())
             )
 
-    @staticmethod
-    def _stamps(known: Stamps) -> dict[str, Stamp | None]:
-        return {name: restamp(name, at) for name, at in known.items()}
+    def _stamps(self, known: Stamps) -> dict[str, Stamp | None]:
+        return {name: restamp(name, at, self._checked) for name, at in known.items()}
 
     @staticmethod
     def _changed(known: Stamps, now: Stamps) -> list[str]:

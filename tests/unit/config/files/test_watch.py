@@ -15,7 +15,7 @@ import watchfiles
 from support.machines.files import rewrite
 from support.waiting import until
 
-from rrdns.config.files import watch
+from rrdns.config.files import reading, watch
 from rrdns.config.files.reading import Stamp, read_together, stamp
 from rrdns.config.files.watch import Watcher, WatchPaths
 
@@ -111,6 +111,22 @@ async def test_only_new_content_counts_if_size_and_date_stay(tmp_path: Path) -> 
     assert stage.changed == [str(stage.domains)]
 
 
+async def test_a_touched_file_is_read_only_once(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    stage, read_file = Stage(tmp_path), Mock(wraps=reading.read_file)
+    known = {path: at for path, (at, _) in read_together(list(stage.active_stamps)).items()}
+    watcher = Watcher(lambda: known, stage.reload)
+    monkeypatch.setattr(reading, "read_file", read_file)
+    rewrite(stage.domains, "one")
+    for _ in range(3):
+        await watcher._reload_if_changed()
+    assert (read_file.call_count, stage.read) == (1, [])
+    rewrite(stage.domains, "two")
+    await watcher._reload_if_changed()
+    assert stage.read == [("one", "two")]
+
+
 async def test_a_file_put_in_the_place_of_another_is_seen(tmp_path: Path) -> None:
     async with watched(Stage(tmp_path)) as stage:
         for text in ("two", "six"):
@@ -140,7 +156,7 @@ async def test_a_file_is_left_alone_while_it_is_written(
 ) -> None:
     looked: list[Path] = []
 
-    def stamps_that_grow(path: str, _: Stamp | None) -> Stamp | None:
+    def stamps_that_grow(path: str, *_: object) -> Stamp | None:
         current = stamp(path)
         if Path(path).name == "domains.txt" and current is not None and current.octets > 3:
             looked.append(Path(path))
