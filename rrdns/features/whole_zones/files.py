@@ -129,7 +129,11 @@ class ZoneFiles:
 
     def _take_unchanged(self, shown: str, before: KnownFile) -> bool:
         """Renew the stamps of a cache entry; return False if the content of its files differs."""
-        included = ((path, self._reader.read(path)[0]) for path, _ in before.stamps[1:])
+        # Many zones may include the same file, and one read of it is enough.
+        included = (
+            (path, self.stamps.get(path) or self._reader.read(path)[0])
+            for path, _ in before.stamps[1:]
+        )
         stamps = (*self._read[shown].stamps, *included)
         if _contents(stamps) != _contents(before.stamps):
             return False

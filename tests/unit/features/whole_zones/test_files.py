@@ -2,6 +2,7 @@
 
 from collections.abc import Callable
 from pathlib import Path
+from unittest.mock import call, patch
 
 import pytest
 from support.machines.files import rewrite
@@ -95,6 +96,16 @@ def test_a_reload_goes_by_content_not_by_size_and_date(
     assert again.files[str(changed)] == stamp(changed)
     rewrite(changed, changed.read_text().replace(old, new))
     assert _octets(load(path, cache=again.cache), "shop.test.") != _octets(first, "shop.test.")
+
+
+def test_a_touched_file_that_many_zones_include_is_read_once(path: Path) -> None:
+    more = path.with_name("more")
+    path.with_name("other.test.zone").write_text(f"{_SOA}$INCLUDE more\n")
+    first = load(path)
+    rewrite(more, more.read_text())
+    with patch.object(reading, "_read_small", wraps=reading._read_small) as read_small:
+        load(path, cache=first.cache)
+    assert read_small.call_args_list.count(call(str(more))) == 1
 
 
 def test_a_line_that_moves_between_included_files_is_a_change(path: Path) -> None:
