@@ -3,11 +3,16 @@
 import socket
 from collections.abc import Sequence
 from contextlib import suppress
+from ipaddress import IPv6Address, IPv6Network
+from pathlib import Path
 
 from rrdns.model.endpoints import Endpoint
 
 _PORT = 9
 _WILDCARDS = ("0.0.0.0", "::")  # noqa: S104
+# The prefix, its length and the flags of each route are in columns 1, 2 and 9.
+_IPV6_ROUTES = Path("/proc/self/net/ipv6_route")
+_RTF_LOCAL = 0x80000000
 
 ONLY_THIS_ONE = (
     "this is the server's own address, so there is no peer to compare answers with: list the other"
@@ -32,11 +37,22 @@ def is_local(address: str) -> bool:
 
 def is_absent(address: str) -> bool:
     """Return whether a listen address is neither a wildcard nor configured on this machine."""
-    if address in _WILDCARDS or is_local(address):
+    if address in _WILDCARDS or is_local(address) or (":" in address and _has_local_route(address)):
         return False
     # Without a free descriptor, `is_local` could not tell.
     with suppress(OSError), socket.socket():
         return True
+    return False
+
+
+def _has_local_route(address: str) -> bool:
+    """Return whether a `local` route covers an IPv6 address; `is_local` sees that only in IPv4."""
+    with suppress(OSError), _IPV6_ROUTES.open("rb") as routes:
+        return any(
+            IPv6Address(address) in IPv6Network((int(row[0], 16), int(row[1], 16)), strict=False)
+            for row in map(bytes.split, routes)
+            if int(row[8], 16) & _RTF_LOCAL
+        )
     return False
 
 
