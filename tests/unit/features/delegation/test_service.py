@@ -148,3 +148,28 @@ async def test_removed_nodes_are_remembered_over_reloads_and_restarts(tmp_path, 
     assert await former_addresses(first, second, third) == {first, second}
     assert await former_addresses("192.0.2.14") == {first, second, third}
     assert service.DelegationsFile(tmp_path).load().zones == {"mx1.example.com"}
+
+
+async def test_only_other_addresses_restart_the_wait_for_a_cache_entry(tmp_path, monkeypatch):
+    removed = Finding(Code.MX_WRONG_ADDRESS, "mx1.example.com", "", "", cached_seconds=3600)
+    clock = SimpleNamespace(now=0.0)
+    monkeypatch.setattr(service, "check_dns", AsyncMock(return_value=[removed]))
+    monkeypatch.setattr(
+        service, "time", SimpleNamespace(monotonic=lambda: clock.now, time=lambda: clock.now)
+    )
+    publisher = SimpleNamespace(config=load_text(tmp_path, CONFIGURATION))
+    monitor = service.DelegationMonitor(publisher, SimpleNamespace(file=lambda _: None))
+
+    async def state_after_reload(now, text):
+        clock.now = now
+        monitor.adopt(load_text(tmp_path, f"{text}# {now}\n"))
+        await until(lambda: monitor.status().keys["delegation"]["checked"] == now)
+        return monitor.status().keys["delegation"]["state"]
+
+    renumbered = CONFIGURATION.replace("192.0.2.11", "192.0.2.12")
+    async with AsyncExitStack() as stack:
+        await monitor.start(stack)
+        assert await state_after_reload(0.0, CONFIGURATION) == "pending"
+        assert await state_after_reload(3000.0, renumbered) == "pending"
+        assert await state_after_reload(6000.0, renumbered) == "pending"
+        assert await state_after_reload(7000.0, renumbered) == "broken"
