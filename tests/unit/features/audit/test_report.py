@@ -69,3 +69,9 @@ def test_of_very_many_bad_domains_the_worst_are_kept(monkeypatch: pytest.MonkeyP
     assert len(found.entries) == 100
     assert found.entries[0]["domain"] == "customer.test"
     assert found.counts == {"gone": 1, "ttl": 200}
+
+
+def test_a_count_that_was_not_saved_comes_from_the_entries() -> None:
+    entries = [entry(CUSTOMER, [GONE, TTL])]
+    saved = report.Report(0.0, 1.0, 9, 7, {Code.TTL: 7}, entries)
+    assert list(saved.with_all_counts().counts.items()) == [(Code.GONE, 1), (Code.TTL, 7)]
