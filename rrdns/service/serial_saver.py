@@ -1,6 +1,7 @@
 """Saves the served SOA serials, appending only those of changed zones where possible."""
 
 from collections.abc import Iterable, Mapping
+from dataclasses import replace
 from typing import Final, TypeAlias
 
 from rrdns.model import packed_zones as packedzones
@@ -18,9 +19,9 @@ from rrdns.table.serials.profile_members import members_after
 
 NOBODY: Final[Mapping[str, int]] = {}
 
-# The data to save: a snapshot, the last serials of removed names, and a flag for the final save at
-# shutdown.
-Served: TypeAlias = tuple[Snapshot, Mapping[Name, int], bool]
+# The data to save: a snapshot, the last serials of removed names, a flag for the final save at
+# shutdown, and `ZoneSerials.is_restored`.
+Served: TypeAlias = tuple[Snapshot, Mapping[Name, int], bool, bool]
 
 
 class SerialSaves:
@@ -43,14 +44,16 @@ class SerialSaves:
         """Save the serials of a served snapshot. Raises OSError."""
         before, self._saved = self._saved, None
         if before is None or served[2] or not self._append(before, served):
-            snapshot, gone, is_ending = served
-            self._file.save(self._entries(snapshot, _seen(snapshot), gone, is_complete=is_ending))
+            snapshot, gone, is_ending, is_restored = served
+            found = self._entries(snapshot, _seen(snapshot), gone)
+            is_unconfirmed = is_restored and found.catalog is not None
+            self._file.save(replace(found, is_complete=is_ending, is_unconfirmed=is_unconfirmed))
         self._saved = served
 
     def _append(self, before: Served, served: Served) -> bool:
         """Append only the changed serials; return False if the file must be rewritten instead."""
-        (old, had, _), (snapshot, gone, _) = before, served
-        if (old.transfers is None) != (snapshot.transfers is None):
+        (old, had, _, was_restored), (snapshot, gone, _, is_restored) = before, served
+        if (old.transfers is None) != (snapshot.transfers is None) or was_restored != is_restored:
             return False
         seen = _seen(snapshot)
         changed = dict.fromkeys(changed_zones(_seen(old), seen))
@@ -67,12 +70,7 @@ class SerialSaves:
         return self._file.append(found, removed, () if had is gone else had.keys() - gone.keys())
 
     def _entries(
-        self,
-        snapshot: Snapshot,
-        apexes: Iterable[Name],
-        gone: Mapping[Name, int],
-        *,
-        is_complete: bool = False,
+        self, snapshot: Snapshot, apexes: Iterable[Name], gone: Mapping[Name, int]
     ) -> Serials:
         listing, signed = snapshot.listing, snapshot.signed
         answers = {} if snapshot.transfers is None else snapshot.answers
@@ -100,7 +98,6 @@ class SerialSaves:
             gone,
             self._members(snapshot),
             is_followed=snapshot.transfers is not None,
-            is_complete=is_complete,
         )
 
     def _members(self, snapshot: Snapshot) -> Mapping[str, int]:

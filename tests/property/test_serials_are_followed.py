@@ -147,7 +147,7 @@ class Server:
     def save(self, *, is_complete: bool) -> None:
         saves = self.numbering._saves
         saves._saved = None
-        saves.save((self.snapshot, self.numbering._gone, is_complete))
+        saves.save((self.snapshot, self.numbering._gone, is_complete, False))
 
     def restart(self, event: str) -> None:
         if event == "restart":

@@ -39,11 +39,11 @@ def test_changes_add_up_to_the_whole(tmp_path: Path, monkeypatch: pytest.MonkeyP
     first = _snapshot(dict.fromkeys(APEXES, 5))
     gone = {from_text("gone.test"): 3}
     steps = [
-        (first, gone, False),
-        (_snapshot({APEXES[0]: 6, APEXES[1]: 5, from_text("new.test"): 1}), gone, False),
-        (_snapshot({APEXES[0]: 6}), {from_text("other.test"): 4}, False),
-        (_snapshot({APEXES[0]: 7}, is_followed=False), {}, False),
-        (_snapshot({APEXES[0]: 7}, is_followed=False), {}, True),
+        (first, gone, False, False),
+        (_snapshot({APEXES[0]: 6, APEXES[1]: 5, from_text("new.test"): 1}), gone, False, False),
+        (_snapshot({APEXES[0]: 6}), {from_text("other.test"): 4}, False, False),
+        (_snapshot({APEXES[0]: 7}, is_followed=False), {}, False, False),
+        (_snapshot({APEXES[0]: 7}, is_followed=False), {}, True, False),
     ]
     for number, served in enumerate(steps):
         saves.save(served)
@@ -58,13 +58,13 @@ def test_changes_add_up_to_the_whole(tmp_path: Path, monkeypatch: pytest.MonkeyP
 def test_the_members_of_profiles_are_written_with_them(tmp_path: Path) -> None:
     first, profile = _snapshot({}), Profile("default", PLAIN)
     saves = SerialSaves(SerialFile(tmp_path), {"default": 5})
-    saves.save((first, {}, False))
+    saves.save((first, {}, False, False))
     assert SerialFile(tmp_path).load().members == {"default": 5}
     one = DomainMap.of({APEXES[0]: profile})
     saves.members = one, members(one)
     two = one.changed({APEXES[1]: profile})
     for domains in (one, two):
-        saves.save((replace(first, domains=domains), {}, False))
+        saves.save((replace(first, domains=domains), {}, False, False))
         assert SerialFile(tmp_path).load().members == members(domains)
 
 
@@ -73,13 +73,13 @@ def test_a_failed_write_is_followed_by_a_full_rewrite(
 ) -> None:
     file = SerialFile(tmp_path)
     saves = SerialSaves(file)
-    served = _snapshot(dict.fromkeys(APEXES, 5)), {}, False
+    served = _snapshot(dict.fromkeys(APEXES, 5)), {}, False, False
     saves.save(served)
 
     def fail(_: int) -> None:
         raise OSError(28, "No space left on device")
 
-    later = replace(served[0], zones=_snapshot(dict.fromkeys(APEXES, 6)).zones), {}, False
+    later = replace(served[0], zones=_snapshot(dict.fromkeys(APEXES, 6)).zones), {}, False, False
     with monkeypatch.context() as patched:
         patched.setattr("rrdns.store.serials.os.fsync", fail)
         with pytest.raises(OSError, match="No space"):

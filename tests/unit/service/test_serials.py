@@ -27,6 +27,7 @@ from rrdns.model.zone_map import packed_zones
 from rrdns.service import serials as module
 from rrdns.service.publisher import Inputs, Publisher
 from rrdns.service.serials import ZoneSerials, resumed
+from rrdns.store.serials import SerialFile
 
 APEX, OTHER = from_text("example.com"), from_text("wild.example")
 TRANSFERS = """\
@@ -250,14 +251,50 @@ async def test_a_restored_api_list_without_peers_offers_the_next_serial(
 ):
     monkeypatch.setattr(module, "may_miss_changes", lambda _: True)
     path.write_text(path.read_text() + more)
-    async with running(path) as server:
-        before = server.serials()[3]
-    saved = path.parent / "state/serials.json"
-    shutil.copy(saved.rename(path.parent / "backup.json"), saved)
+    before = await restore(path)
     clock.now += 100
     for _ in ("restored", "restarted"):
         async with running(path) as server:
             assert server.serials()[3] == before + step
+
+
+async def restore(path: Path) -> int:
+    """Run a server, and replace its saved serials by a copy; return the catalog's serial."""
+    async with running(path) as server:
+        serial = server.serials()[3]
+    saved = path.parent / "state/serials.json"
+    shutil.copy(saved.rename(path.parent / "backup.json"), saved)
+    return serial
+
+
+async def test_a_restart_keeps_the_doubt_about_a_restored_catalog(clock, path, monkeypatch):
+    monkeypatch.setattr(module, "may_miss_changes", lambda _: True)
+    before = await restore(path)
+    async with running(path):
+        pass
+    # Not even a crash may lift the serial above that of a later catalog.
+    (path.parent / "state/serials.log").touch()
+    write(path, "[customer.test,", "[new.test, customer.test,")
+    async with running(path) as server:
+        assert server.zone_serials.is_restored
+        assert not server.zone_serials.has_own_history
+        assert server.serials()[3] == before + 2
+        file = SerialFile(path.parent / "state")
+        await until(lambda: not file.load().is_complete and file.load().catalog[0] == before + 2)
+        assert file.load().is_unconfirmed
+        server.zone_serials.end_restore()
+        await until(lambda: not file.load().is_unconfirmed)
+    async with running(path) as server:
+        assert not server.zone_serials.is_restored
+        assert server.zone_serials.has_own_history
+
+
+async def test_a_restore_without_a_catalog_leaves_no_doubt(clock, path):
+    path.write_text(path.read_text().replace("  catalog: {name: catalog.example}\n", ""))
+    await restore(path)
+    for is_restored in (True, False):
+        async with running(path) as server:
+            assert server.zone_serials.is_restored is is_restored
 
 
 @pytest.mark.parametrize(
