@@ -63,8 +63,8 @@ def test_the_host_of_an_mx_name_is_explained_as_if_it_were_asked_for() -> None:
         explanation(view, to_text(CUSTOMER), "MX"),
         explanation(view, "mx2.example.com", "A"),
     )
-    assert mx["text"][-2:] == alone.pop("text")[2:4]
-    assert "passing its checks" in mx["text"][-1]
+    assert mx["text"][2:4] == alone.pop("text")[2:4]
+    assert "passing its checks" in mx["text"][3]
     assert mx["mx_hosts"] == [alone]
 
 
