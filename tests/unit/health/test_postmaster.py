@@ -6,7 +6,13 @@ from itertools import pairwise
 import pytest
 from support.smtp.fail2ban import Fail2ban
 
-from rrdns.health.postmaster import Jail, asks_for_postmaster, judge_postmaster, judge_sender
+from rrdns.health.postmaster import (
+    Jail,
+    asks_for_postmaster,
+    judge_postmaster,
+    judge_sender,
+    with_senders_past,
+)
 from rrdns.health.state import carried_over, new_state, next_seconds, overridden, reset, step
 from rrdns.model.targets import (
     Caution,
@@ -329,3 +335,9 @@ def test_a_rejected_sender_is_urgent_after_a_restart_but_no_upgrade(tmp_path, is
         result = judge_sender(REPLIES["n"], IMPLICIT, memory)
         assert result.warning.caution is caution
         memory = result.memory
+
+
+def test_an_accepted_null_sender_is_remembered_and_ends_the_count():
+    before = new_state(SETTINGS, 0.0).memory._replace(sender_rejections=2)
+    memory = with_senders_past(REPLIES["+"], REPLIES["+"], before).memory
+    assert (memory.null_sender, memory.sender_rejections) == (True, 0)

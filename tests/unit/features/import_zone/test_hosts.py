@@ -8,6 +8,7 @@ from rrdns.features.import_zone.hosts import (
     hosts_to_move,
     mail_hosts,
     static_names,
+    subdomain_servers,
     wildcard_exchanges,
 )
 from rrdns.features.import_zone.model import ImportedZone
@@ -121,3 +122,11 @@ def test_only_the_wildcard_of_an_mx_names_own_zone_counts():
     zones = [moves.zone("* A 192.0.2.1\n"), moves.zone("@ MX 10 in.eu.example.com.\n", "a.test.")]
     assert static_names(zones, []) == [moves.name("*")]
     assert static_names([*zones, moves.zone("@ TXT text\n", "eu")], []) == []
+
+
+def test_only_a_subdomains_own_single_machine_counts_as_its_server() -> None:
+    zone = imported_zone(
+        ONE + "a MX 10 lists\nlists A 192.0.2.90\nb MX 10 mx7\nmx7 A 192.0.2.91\n"
+        "c MX 10 pair\npair A 192.0.2.92\npair A 192.0.2.93\nd MX 10 same\nsame A 192.0.2.9\n"
+    )
+    assert subdomain_servers([zone], [from_text("mx1", APEX)]) == [from_text("lists", APEX)]
