@@ -1,0 +1,92 @@
+"""The steps of `rrdns reload` and `rrdns reload --accept`, which also fetch the domain lists."""
+
+import time
+from collections.abc import Container
+from dataclasses import replace
+from typing import NamedTuple
+
+from rrdns.config.lists.served import Served
+from rrdns.service.accepted import AcceptedConfiguration
+from rrdns.service.lists.domain_lists import DomainLists
+from rrdns.service.lists.domains import Domains
+from rrdns.service.lists.refetching import fetch_again
+from rrdns.service.reloads import Reloads
+from rrdns.web.routes import CLIENT_HAS_LEFT
+from rrdns.web.view import ReloadResult
+
+
+class _Start(NamedTuple):
+    """The monotonic time at which a command began, and what was served and fetched then."""
+
+    time: float
+    served: Served
+    followed: Container[str]
+
+
+class OperatorReloads:
+    """Reloads the files, and then fetches the lists. Other reloads do not wait for a fetch."""
+
+    def __init__(
+        self,
+        reloads: Reloads,
+        domains: Domains,
+        domain_lists: DomainLists,
+        accepted: AcceptedConfiguration,
+    ) -> None:
+        self._reloads = reloads
+        self._domains = domains
+        self._domain_lists = domain_lists
+        self._accepted = accepted
+
+    async def reload(self) -> ReloadResult:
+        """Load the configuration again; a refused one changes nothing."""
+        start = self._start()
+        done = await self._reloads.reload()
+        await self._accepted.saved()
+        return await self._with_fetches(done, start)
+
+    async def accept(self) -> ReloadResult:
+        """Reload even if that loses all hosts, or too many zones or domains.
+
+        The fetched lists that were held back are accepted after the files. The other lists are
+        fetched last, so their new losses are not accepted.
+        """
+        start, lists = self._start(), self._domain_lists
+        shown, accept = lists.shown_fetches(), self._reloads.as_shown()
+        failed = []
+        if shown and (accept.files or accept.served):
+            # Wait before any loss is applied, but not for a source that is being removed.
+            staying = shown.keys() & await self._reloads.next_sources()
+            answered = await lists.refetch(staying, start.time)
+            failed = [source for source in answered if not answered[source]]
+            if CLIENT_HAS_LEFT.get()():
+                return ReloadResult(["the command was interrupted"], refused=True)
+        done = await self._reloads.reload(accept)
+        if shown and not done.refused:
+            # This waits for a source again only if the reload has changed how it is read.
+            answered = await lists.refetch(shown, start.time, failed)
+            done = await lists.accept_fetches(shown, answered, done)
+        done = replace(done, warnings=[*done.warnings, *await self._accepted.save_now()])
+        return await self._with_fetches(done, start, fetched_digests=shown)
+
+    def _start(self) -> _Start:
+        return _Start(time.monotonic(), self._domains.served(), self._domain_lists.followed())
+
+    async def _with_fetches(
+        self, done: ReloadResult, start: _Start, fetched_digests: Container[str] = ()
+    ) -> ReloadResult:
+        """Fetch the lists that the command has not fetched yet, and add the outcome to `done`."""
+        due = {
+            name: each
+            for name, each in self._domain_lists.followed().items()
+            if each.source.digest not in fetched_digests
+        }
+        if done.refused or not due:
+            return done
+        warnings = await fetch_again(due.values(), start.time, self._domain_lists.late)
+        found = await self._domains.changes_since(start.served)
+        # The reload itself has reported the domains of the sources that it added.
+        changes = [line for name, line in found.items() if name in due and name in start.followed]
+        return replace(
+            done, changes=[*done.changes, *changes], warnings=[*done.warnings, *warnings]
+        )
