@@ -16,7 +16,7 @@ from rrdns.service.answers import Answers
 from rrdns.service.checks import NodeChecks
 from rrdns.service.component import Component
 from rrdns.service.former_ttls import FormerTtls
-from rrdns.service.lists.domain_lists import DomainLists
+from rrdns.service.lists.activation import Activation
 from rrdns.service.lists.domains import Domains
 from rrdns.service.overrides import OperatorOverrides
 from rrdns.service.publisher import Publisher
@@ -40,7 +40,7 @@ class Context:
     publisher: Publisher
     state_directory: StateDirectory
     serials: ZoneSerials
-    domain_lists: DomainLists
+    activation: Activation
     domains: Domains
     reloads: Reloads
     overrides: OperatorOverrides

@@ -2,7 +2,7 @@
 
 A client sets them by a signed dynamic update or with `rrdns acme`, and they expire by themselves.
 The feature gets updates from `Answers.set_update_listener`, and adds its records to each
-configuration through `DomainLists.completions`. The command loads the feature even without the key.
+configuration through `Activation.completions`. The command loads the feature even without the key.
 """
 
 from typing import TYPE_CHECKING

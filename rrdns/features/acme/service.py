@@ -37,7 +37,7 @@ def create(context: Context) -> "AcmeTexts":
     """Return the feature's component, which gets dynamic updates and adds its records to zones."""
     texts = AcmeTexts(context.publisher, context.features.create(SECONDARIES))
     context.answers.set_update_listener(texts.take)
-    context.domain_lists.completions.append(texts.completed)
+    context.activation.completions.append(texts.completed)
     return texts
 
 

@@ -2,6 +2,6 @@
 
 The component refreshes the zones and publishes them with `Publisher.revise`. It gets NOTIFY
 messages from `Answers.set_notify_listener`, and adds its zones to each configuration through
-`DomainLists.completions`. At startup, `resumed` restores the saved zones before the first answer is
+`Activation.completions`. At startup, `resumed` restores the saved zones before the first answer is
 served.
 """

@@ -7,8 +7,9 @@ from typing import NamedTuple
 
 from rrdns.config.lists.served import Served
 from rrdns.service.accepted import AcceptedConfiguration
-from rrdns.service.lists.domain_lists import DomainLists
+from rrdns.service.lists.activation import Activation
 from rrdns.service.lists.domains import Domains
+from rrdns.service.lists.fetched_lists import FetchedLists
 from rrdns.service.lists.refetching import fetch_again
 from rrdns.service.reloads import Reloads
 from rrdns.web.routes import CLIENT_HAS_LEFT
@@ -30,12 +31,14 @@ class OperatorReloads:
         self,
         reloads: Reloads,
         domains: Domains,
-        domain_lists: DomainLists,
+        fetched: FetchedLists,
+        activation: Activation,
         accepted: AcceptedConfiguration,
     ) -> None:
         self._reloads = reloads
         self._domains = domains
-        self._domain_lists = domain_lists
+        self._fetched = fetched
+        self._activation = activation
         self._accepted = accepted
 
     async def reload(self) -> ReloadResult:
@@ -51,7 +54,7 @@ class OperatorReloads:
         The fetched lists that were held back are accepted after the files. The other lists are
         fetched last, so their new losses are not accepted.
         """
-        start, lists = self._start(), self._domain_lists
+        start, lists = self._start(), self._fetched
         shown, accept = lists.shown_fetches(), self._reloads.as_shown()
         failed = []
         if shown and (accept.files or accept.served):
@@ -70,7 +73,7 @@ class OperatorReloads:
         return await self._with_fetches(done, start, fetched_digests=shown)
 
     def _start(self) -> _Start:
-        return _Start(time.monotonic(), self._domains.served(), self._domain_lists.followed())
+        return _Start(time.monotonic(), self._domains.served(), self._fetched.followed())
 
     async def _with_fetches(
         self, done: ReloadResult, start: _Start, fetched_digests: Container[str] = ()
@@ -78,12 +81,12 @@ class OperatorReloads:
         """Fetch the lists that the command has not fetched yet, and add the outcome to `done`."""
         due = {
             name: each
-            for name, each in self._domain_lists.followed().items()
+            for name, each in self._fetched.followed().items()
             if each.source.digest not in fetched_digests
         }
         if done.refused or not due:
             return done
-        warnings = await fetch_again(due.values(), start.time, self._domain_lists.late)
+        warnings = await fetch_again(due.values(), start.time, self._activation.late)
         found = await self._domains.changes_since(start.served)
         # The reload itself has reported the domains of the sources that it added.
         changes = [line for name, line in found.items() if name in due and name in start.followed]

@@ -15,7 +15,7 @@ from rrdns.config.lists.list_log import read_list
 from rrdns.model.errors import NotSavedError
 from rrdns.model.names import to_text
 from rrdns.service import state_watcher
-from rrdns.service.lists import domain_lists
+from rrdns.service.lists import activation, domain_lists, list_saving
 from rrdns.store.lists import ListFiles, kept_list
 
 
@@ -57,7 +57,7 @@ class ApiFile:
 def file(stage, monkeypatch):
     """The API's file, of a server that neither inspects nor saves it by the clock."""
     monkeypatch.setattr(state_watcher, "_INTERVAL_SECONDS", 3600)
-    monkeypatch.setattr(domain_lists, "_AGAIN_SECONDS", 3600)
+    monkeypatch.setattr(list_saving, "_AGAIN_SECONDS", 3600)
     return ApiFile(stage)
 
 
@@ -166,7 +166,7 @@ async def test_a_stop_finishes_a_repair_without_the_damaged_version(file, monkey
 @pytest.mark.parametrize("change", ["restore", "remove"])
 async def test_a_stop_finishes_a_rewrite(file, monkeypatch, change):
     monkeypatch.setattr(state_watcher, "_INTERVAL_SECONDS", 0.01)
-    monkeypatch.setattr(domain_lists, "_AGAIN_SECONDS", 0.01)
+    monkeypatch.setattr(list_saving, "_AGAIN_SECONDS", 0.01)
     # The first start compacts the file, so that the second one writes nothing.
     async with file.running():
         pass
@@ -182,7 +182,7 @@ async def test_a_stop_finishes_a_rewrite(file, monkeypatch, change):
 async def test_a_stop_saves_the_list_during_a_slow_reload(file, monkeypatch, change):
     async with file.running() as service:
         await service.domains.add(["later.test"], None)
-        monkeypatch.setattr(domain_lists, "find_contents", lambda *_, **__: asyncio.Future())
+        monkeypatch.setattr(activation, "find_contents", lambda *_, **__: asyncio.Future())
         reload = asyncio.create_task(service.reload())
         await until(service.domain_lists.changing.locked, "the reload")
         getattr(file, change)()

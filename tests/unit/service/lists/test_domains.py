@@ -31,23 +31,22 @@ domains: [{zone_files: "*.zone"}]
 
 
 def _ordering(*profiles: str, source: str = "domains.txt") -> Domains:
-    domain_lists: Any = SimpleNamespace(
-        lists={source: {}}, held_files=(), changing=asyncio.Lock(), accept=_nothing_held
-    )
+    domain_lists: Any = SimpleNamespace(lists={source: {}}, held_files=(), changing=asyncio.Lock())
+    fetched: Any = SimpleNamespace(accept=_nothing_held)
     others = (Source("a.db", "silver", None), Source("api", "lead", None))
     config = SimpleNamespace(
         profiles=dict.fromkeys(profiles), sources=SimpleNamespace(others=others)
     )
     publisher: Any = SimpleNamespace(config=config)
     reloads: Any = None
-    return Domains(domain_lists, reloads, publisher)
+    return Domains(domain_lists, fetched, reloads, publisher)
 
 
 def test_all_domains_are_collected_once_for_a_configuration(config: Config) -> None:
     publisher: Any = SimpleNamespace(config=config)
     domain_lists: Any = SimpleNamespace(lists={})
     reloads: Any = None
-    ordering = Domains(domain_lists, reloads, publisher)
+    ordering = Domains(domain_lists, None, reloads, publisher)
     domains, lists = ordering.all()
     assert list(domains) == list(lists["zone_files"]) == [from_text("shop.test")]
     assert ordering.all()[0] is domains
@@ -62,7 +61,7 @@ def test_a_zone_shows_the_skipped_records_of_its_file(tmp_path: Path, config: Co
     reloads: Any = SimpleNamespace(cache=loaded.cache, broken_zones={})
     publisher: Any = SimpleNamespace(config=replace(loaded.config, path=config.path))
     lists: Any = None
-    state = Domains(lists, reloads, publisher).zone(from_text("shop.test"))
+    state = Domains(lists, None, reloads, publisher).zone(from_text("shop.test"))
     assert state is not None
     assert [each.removeprefix(f"{file}:")[:35] for each in state.remarks] == [
         "3:1: warning: www.shop.test. TXT is",
