@@ -121,3 +121,18 @@ def test_entries_of_another_source_stay() -> None:
     (refused,) = read_change(["one.test"], None, "api", lists, {}, {}).refused
     assert refused == ("one.test", "it comes from domains.txt: remove it there")
     assert read_change(["one.test"], PARKED, "api", lists, {}, {}).changed == {ONE: PARKED}
+
+
+def test_a_change_of_profile_is_reported() -> None:
+    lists = {"api": DomainMap.of({ONE: DEFAULT, TWO: PARKED})}
+    done = read_change(["one.test", "two.test", "new.test"], PARKED, "api", lists, {}, {})
+    assert done.warnings == ["one.test: the profile was changed from default to parked"]
+    assert (len(done.changed), done.same) == (2, 1)
+    assert read_change(["one.test"], None, "api", lists, {}, {}).warnings == []
+
+
+def test_peers_also_get_what_changes_nothing_here_but_no_refused_name() -> None:
+    lists, written = {"api": DomainMap.of({ONE: DEFAULT})}, ["one.test", "two.test", "zone.test"]
+    for profile in DEFAULT, None:
+        done = read_change(written, profile, "api", lists, TAKEN, {})
+        assert done.for_peers == {ONE: profile, TWO: profile}
