@@ -17,7 +17,8 @@ from rrdns.process.threads import in_background
 from rrdns.service.component import Component
 from rrdns.service.lists.domain_lists import DomainLists
 from rrdns.service.lists.fetched_lists import FetchedLists
-from rrdns.service.lists.list_contents import Content, fetch_late, find_contents, with_moved_domains
+from rrdns.service.lists.list_contents import Content, find_contents, with_moved_domains
+from rrdns.service.lists.new_sources import NewSources
 from rrdns.service.publisher import Publisher
 from rrdns.web.routes import CLIENT_HAS_LEFT
 
@@ -88,16 +89,16 @@ class Activation(Component):
         Raises LossError if it loses zones, domains or hosts that `accept` does not cover, and
         InterruptedError if the command that accepts them has ended.
         """
+        new = NewSources(loaded.config, self._domain_lists, self._publisher)
         try:
-            await self._take_over(loaded, accept, {})
+            await self._take_over(loaded, accept, new)
         except LossError:
             if not (slow := self._slow()):
                 raise
             # A slow new source may have the lost domains. Other changes go on meanwhile. An
             # accepted loss is not refused, so it must wait for as long as that source may take.
-            wait_seconds = _NEEDED_SECONDS if accept == NO_LOSS else None
-            late = await fetch_late(loaded.config, self._publisher.config, slow, wait_seconds)
-            await self._take_over(loaded, accept, late)
+            await new.wait_for(slow, _NEEDED_SECONDS if accept == NO_LOSS else None)
+            await self._take_over(loaded, accept, new)
         await self._domain_lists.kept_lists.keep_files(loaded, self._domain_lists.lists)
 
     def _slow(self) -> set[str]:
@@ -105,30 +106,24 @@ class Activation(Component):
         followed = self._fetched.followed()
         return self.late - {name for name, each in followed.items() if each.state.trouble}
 
-    async def _take_over(
-        self, loaded: LoadResult, accept: Accept, fetched: Mapping[str, Content | None]
-    ) -> None:
+    async def _take_over(self, loaded: LoadResult, accept: Accept, new: NewSources) -> None:
         lists = self._domain_lists
         async with lists.changing:
             config, before = loaded.config, self._publisher.config
-            found, self.late = await find_contents(
-                config,
-                before,
-                lists.contents,
-                lists.kept_lists,
-                fetched,
-                may_fetch=self._fetched.first.may_take.is_set(),
-            )
+            fetch = new.fetch if self._fetched.first.may_take.is_set() else None
+            found = await find_contents(config, before, lists.contents, lists.kept_lists, fetch)
+            self.late = new.late
             if accept.fetches:
                 held = self._fetched.by_digest(self._fetched.held_contents())
                 found = await in_background(with_moved_domains, found, held, config, before)
             if accept != NO_LOSS and CLIENT_HAS_LEFT.get()():
                 raise InterruptedError
-            if self._slow() and not fetched:
+            if self._slow() and not new.awaited:
                 # A loss of the configuration counts as accepted only after the longer wait.
                 accept = accept._replace(served=(), everything=False)
             contents = {name: each.domains for name, each in found.items()}
-            lists.note_activated(loaded, await self._publish(loaded, found, accept), contents)
+            served = await self._publish(loaded, found, accept, new.failures)
+            lists.note_activated(loaded, served, contents)
             for name, content in found.items():
                 if content.is_unsaved:
                     await lists.kept_lists.keep(name, content.domains, config)
@@ -144,7 +139,11 @@ class Activation(Component):
                     following.refresh()
 
     async def _publish(
-        self, loaded: LoadResult, found: Mapping[str, Content], accept: Accept
+        self,
+        loaded: LoadResult,
+        found: Mapping[str, Content],
+        accept: Accept,
+        failures: Mapping[str, str],
     ) -> Lists:
         """Decide what a configuration serves, and publish it; return each source's domains."""
         contents = {name: each.domains for name, each in found.items()}
@@ -165,6 +164,7 @@ class Activation(Component):
             lost = [] if accept.everything else losses(before, after, accepted)
             more = (losses(each, after, accepted) for each in accept.served)
             if lost and (not accept.served or any(more)):
+                lost += (f"{name} could not be fetched: {why}" for name, why in failures.items())
                 raise LossError(refusal(loaded, lost, after))
             lists.update(after.lists)
             return config
