@@ -69,8 +69,10 @@ class OperatorReloads:
             # This waits for a source again only if the reload has changed how it is read.
             answered = await lists.refetch(shown, start.time, failed)
             done = await lists.accept_fetches(shown, answered, done)
-        done = replace(done, warnings=[*done.warnings, *await self._accepted.save_now()])
-        return await self._with_fetches(done, start, fetched_digests=shown)
+        warnings = [*done.warnings, *await self._accepted.save_now()]
+        if done.changes and not done.held_back:
+            warnings += self._domains.peers_advice()
+        return await self._with_fetches(replace(done, warnings=warnings), start, shown)
 
     def _start(self) -> _Start:
         return _Start(time.monotonic(), self._domains.served(), self._fetched.followed())
