@@ -18,7 +18,6 @@ from rrdns.config.document import Scalar
 from rrdns.config.files.loader import load
 from rrdns.config.scalars import resolver as read_resolver
 from rrdns.features.audit.cli_domains import accepted, expected_by_domain, print_problems
-from rrdns.features.audit.codes import Code
 from rrdns.features.audit.expected import Expected
 from rrdns.features.audit.model import AUDIT
 from rrdns.features.audit.report import Document, allowed, entry, summary, worst_first
@@ -132,9 +131,7 @@ def audit(
 
         def note(domain: Name, findings: Any) -> None:
             results[domain] = allowed(exceptions, entry(domain, findings))
-            # A resumed audit tries an unreadable policy again, and 0.7.5 fails on that code.
-            if all(each["code"] != Code.MTA_STS_UNREADABLE for each in results[domain]["findings"]):
-                keep(results[domain])
+            keep(results[domain])
             progress()
 
         try:

@@ -1,6 +1,6 @@
 """Saves the last audit, so that after a restart it is still shown and not repeated early."""
 
-from dataclasses import asdict, replace
+from dataclasses import asdict
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -18,14 +18,11 @@ class AuditFile:
 
     def save(self, report: "Report") -> None:
         """Replace audit.json with the given report. Raises OSError."""
-        from rrdns.features.audit.codes import Code
-
-        # The audit page of 0.7.5 fails on the count of a code that it does not know.
-        counts = {code: n for code, n in report.counts.items() if code != Code.MTA_STS_UNREADABLE}
-        write_json(self.path, asdict(replace(report, counts=counts)))
+        write_json(self.path, asdict(report))
 
     def load(self) -> "Report | None":
         """Return the last audit, None if there is none or the file is broken."""
         from rrdns.features.audit.report import Report
 
+        # Release 0.8.0 saved no count of `mta-sts-unreadable`.
         return restored(self.path, lambda found: Report(**found).with_all_counts())

@@ -95,13 +95,8 @@ def test_resume_uses_the_complete_lines(
     assert not progress.exists()
 
 
-def test_an_unreadable_policy_is_a_finding_that_is_not_kept_for_resume(
-    rrdns: Rrdns, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    kept = []
-    monkeypatch.setattr(audit, "_report_writer", lambda *_: kept.append)
+def test_an_unreadable_policy_is_a_finding(rrdns: Rrdns) -> None:
     with fake_resolver(*RECORDS, '_mta-sts.customer.test. 60 TXT "v=STSv1; id=1"') as resolver:
         asked = ("--resolver", str(resolver.endpoint), "--rate", "10000", "--recheck", "0")
         done = rrdns("audit", "customer.test", "shop.test", *asked)
     assert "warning: mta-sts-unreadable: " in done.stdout
-    assert [each["domain"] for each in kept] == ["shop.test"]

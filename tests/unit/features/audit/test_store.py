@@ -25,10 +25,13 @@ def test_a_broken_file_is_reported_and_left_out(
     assert "event=restore_failed" in caplog.text
 
 
-def test_the_saved_counts_have_only_codes_that_the_last_release_knows(tmp_path: Path) -> None:
+def test_all_counts_are_saved_and_a_missing_one_is_restored(tmp_path: Path) -> None:
     entries = [{"domain": "a.test", "findings": [{"code": "mta-sts-unreadable"}, {"code": "ttl"}]}]
     report = Report(1.0, 2.0, 10, 5, {"mta-sts-unreadable": 1, "ttl": 5}, entries)
     file = AuditFile(tmp_path)
     file.save(report)
-    assert json.loads(file.path.read_text())["counts"] == {"ttl": 5}
+    saved = json.loads(file.path.read_text())
+    assert saved["counts"] == report.counts
+    # Release 0.8.0 left this count out.
+    file.path.write_text(json.dumps(saved | {"counts": {"ttl": 5}}))
     assert file.load() == report
