@@ -24,6 +24,17 @@ def test_the_socket_is_found_next_to_an_invalid_configuration(tmp_path: Path) ->
         client.find_server(str(tmp_path / "none"))
 
 
+@pytest.mark.parametrize(
+    "line", ['control: "control.sock', "control: control.sock user: x", "control: &a control.sock"]
+)
+def test_the_socket_is_found_in_a_file_that_is_not_yaml(config_path, stub, monkeypatch, line):
+    monkeypatch.setattr(client, "DEFAULT_CONTROL", str(config_path.parent / "none.sock"))
+    monkeypatch.setattr(client, "control_sockets", tuple)
+    stub.replies = {("GET", "/api/v1/targets"): (200, {"path": str(config_path)})}
+    config_path.write_text(f"server:\n  {line}\nnodes: [")
+    assert client.find_server(str(config_path)).socket == str(config_path.parent / "control.sock")
+
+
 def test_an_oversized_configuration_is_not_read_whole(config_path, stub):
     stub.replies = {("GET", "/api/v1/targets"): (200, {"path": str(config_path)})}
     size_bytes = 256 << 20
