@@ -137,6 +137,31 @@ def test_a_start_without_its_zone_files_keeps_the_customers(path: Path, port: in
         assert dig.addresses("www.shop.test") == set()
 
 
+def test_a_configuration_cut_off_inside_records_is_refused(path: Path, port: int) -> None:
+    """The cut leaves valid YAML, and nothing else is missing, so only `records` can show it."""
+    text = path.read_text().replace("state_directory: null", "state_directory: .")
+    cut = text.partition("profiles:")[0]
+    path.write_text(f'{cut}      "@": {{type: MX, value: 10 mx1.example.com.}}\n')
+    loss = "`records` of the zone example.com has lost the MX records of the apex"
+    dig = Dig("127.0.0.1", port)
+
+    def outcome(*words: str) -> tuple[int, bool]:
+        done = rrdns("-c", str(path), *words)
+        return done.returncode, loss in done.stdout + done.stderr
+
+    with serving(path):
+        wait_until((path.parent / "accepted.json").exists, 60, "the configuration is kept")
+        path.write_text(cut)
+        assert outcome("reload") == (1, True)
+    assert outcome("check-config") == (0, True)
+    assert outcome("check-config", "--strict") == (1, True)
+    with serving(path):
+        assert dig.addresses("example.com", "MX") == {"10 mx1.example.com."}
+        assert outcome("status", "--check") == (2, True)
+        assert outcome("reload", "--accept")[0] == 0
+        assert dig.addresses("example.com", "MX") == set()
+
+
 def _refuses(done: subprocess.CompletedProcess[str], about: str) -> None:
     """Assert that the program failed with one line that names the cause."""
     lines = complaints(done)

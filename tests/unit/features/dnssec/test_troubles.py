@@ -2,6 +2,7 @@
 
 from collections.abc import AsyncIterator
 from contextlib import AsyncExitStack
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -13,6 +14,7 @@ from support.worlds.signing import make_key
 from rrdns.features.dnssec import first_keys
 from rrdns.features.dnssec.key_directory import KeyDirectory
 from rrdns.features.dnssec.peer_key_lookup import PeerReplies
+from rrdns.features.dnssec.rollover_service import Rollovers
 from rrdns.features.dnssec.service import Signings
 from rrdns.features.dnssec.store import SignedFile
 from rrdns.features.dnssec.troubles import key_troubles
@@ -57,6 +59,24 @@ async def test_a_lost_key_pages_only_once_it_is_no_longer_in_memory(world: Signi
     assert kinds(world) == ["key"]
     await world.start()
     assert kinds(world) == ["signing"]
+
+
+async def test_the_lost_old_key_of_a_profile_pages_and_is_given_up_for_its_hosted_zones(
+    world: SigningStage,
+) -> None:
+    world.path.write_text(world.path.read_text() + HOSTING)
+    (world.directory / "shop.test.zone").write_text(HOSTED)
+    old = make_key("default")
+    KeyDirectory(world.directory / "keys").write(old)
+    await Rollovers(await world.start(), world.signing).roll("profile:default")
+    await until(lambda: len(SignedFile(world.directory).load().replaced) == 2)
+    for key in (old, replace(old, owner=from_text("shop.test."))):
+        for path in world.directory.glob(f"keys/{key.file_stem}.*"):
+            path.unlink()
+    rollovers = Rollovers(await world.start(), world.signing)
+    assert kinds(world) == ["signing", "key"]
+    await rollovers.roll("profile:default", ds_seen=True)
+    assert kinds(world) == []
 
 
 async def test_an_unreadable_key_is_left_to_the_alert_about_state_files(
