@@ -62,6 +62,7 @@ def _each_message(reply):
 # fmt: off
 CONDITIONS = {
     "no-route": Condition(Effect.CHECKS_ONLY, {"connect": NO_ROUTE}, "ipv6", family="ipv6"),
+    "ipv6-filtered": Condition(Effect.CHECKS_ONLY, {"connect": REFUSED}, "only by name", "ipv6"),
     "off": Condition(Effect.DELAYS, {"connect": REFUSED, "agent": REFUSED}),
     "banned": Condition(Effect.CHECKS_ONLY, {"connect": REFUSED}),
     "hung": Condition(Effect.DELAYS, {"greeting": SILENT}),

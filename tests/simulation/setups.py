@@ -75,6 +75,7 @@ SETUPS = SEARCHED | {
     "one-quick": Setup("samples scanner", at_first="slow-filter:2-3"),
     "fleet-five-quick": _fleet("samples scanner", "slow-filter:6-12", ""),
     "one-dual-stack": Setup("default one-dual-stack"),
+    "ipv6-on-the-first-mx": Setup("default one-dual-stack", pools=True),
     "balancer": Setup("samples scanner fallback", pools=True),
 }
 

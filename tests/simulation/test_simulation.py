@@ -169,7 +169,13 @@ async def test_a_flapping_balancer_is_held_out_while_its_fallback_works(network)
 
 @pytest.mark.parametrize(
     ("events", "last_mx"),
-    [("off:1", {1}), ("hung:1", {1}), ("bounces-rcpt:1", set()), ("off:1 drain:1", set())],
+    [
+        ("off:1", {1}),
+        ("hung:1", {1}),
+        ("bounces-rcpt:1", set()),
+        ("ipv6-filtered:1 bounces-rcpt:1", set()),
+        ("off:1 drain:1", set()),
+    ],
 )
 @in_virtual_time
 async def test_senders_without_ipv4_defer_while_the_only_ipv6_node_is_down(
@@ -178,6 +184,20 @@ async def test_senders_without_ipv4_defer_while_the_only_ipv6_node_is_down(
     moment = await Search("one-dual-stack", network).settled(tuple(events.split()))
     answers = [set().union(*host) for host in moment.answers["ns1"][Family.IPV6]]
     assert (answers, moment.returned("ns1")) == ([set(), last_mx], {2, 3})
+
+
+@pytest.mark.parametrize("event", ["off:1", "hung:1"])
+@in_virtual_time
+async def test_the_first_mx_keeps_no_failed_ipv6_address(network, event):
+    moment = await Search("ipv6-on-the-first-mx", network).settled((event,))
+    assert (moment.returned("ns1", Family.IPV6), moment.returned("ns1")) == (set(), {2, 3})
+
+
+@pytest.mark.parametrize("event", ["ipv6-filtered:all", "no-route:all"])
+@in_virtual_time
+async def test_the_loss_of_ipv6_alone_is_a_warning(network, event):
+    moment = await Search("default-ipv6", network).settled((event,))
+    assert moment.headline("ns1").level is Level.WARNING
 
 
 @pytest.mark.parametrize(
