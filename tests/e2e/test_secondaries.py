@@ -1,5 +1,6 @@
 """Real secondaries with the shipped configurations give rrdns's answers and follow its changes."""
 
+import base64
 import subprocess
 from collections.abc import Iterator
 from contextlib import ExitStack, suppress
@@ -19,6 +20,12 @@ from support.servers.secondaries import Place, Secondaries
 from support.servers.secondary_files import KINDS
 from support.servers.serving import RRDNS, nodes_at, rrdns, start_node
 from support.waiting import wait_until
+
+from rrdns.features.primaries.catalog import listing_of
+from rrdns.features.primaries.client import fetch
+from rrdns.features.primaries.model import Primary, PrimarySettings
+from rrdns.features.secondaries.model import TsigKey
+from rrdns.model.names import from_text, to_bare_text
 
 pytestmark = pytest.mark.slow
 
@@ -259,6 +266,17 @@ def test_clients_of_other_makes_trust_answers_to_the_right_key_alone(fleet: Flee
             text = done.stdout + done.stderr
             assert f" {error}" in done.stdout.partition("TSIG PSEUDOSECTION")[2], text
             assert ("verif" in text) == (error != "NOERROR"), text
+
+
+@pytest.mark.parametrize("kind", ["knot", "bind", "powerdns"])
+async def test_the_key_lets_rrdns_read_the_catalog_of_a_secondary(fleet: Fleet, kind: str) -> None:
+    fleet.wait_until_settled()
+    place = fleet.places[kind]
+    key = TsigKey(from_text("fleet"), "hmac-sha256", base64.b64decode(SECRET))
+    source = Primary(place.address, place.port, key)
+    fetched = await fetch(from_text("catalog.example.com"), [source], None, PrimarySettings())
+    members = {to_bare_text(name) for name in listing_of(fetched.version).labels}
+    assert members >= {"example.com", *DOMAINS}
 
 
 def test_a_new_domain_reaches_catalog_consumers(fleet: Fleet) -> None:

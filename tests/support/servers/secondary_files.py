@@ -74,7 +74,8 @@ def _powerdns(place: Place) -> list[str]:
             check=True,
             timeout=DEADLINE_SECONDS,
         )
-    return shipped.powerdns(SHIPPED / "pdns.conf", place, {})
+    # By default, loopback may transfer any zone. That would hide a mistake in the shipped files.
+    return [*shipped.powerdns(SHIPPED / "pdns.conf", place, {}), "--allow-axfr-ips="]
 
 
 # For each server: its program name, and the function that writes its files and returns its
