@@ -6,12 +6,16 @@ from typing import Any
 from rich.console import Console
 from support.wire.metrics_page import samples
 from support.worlds.assessments import Assessed
-from support.worlds.views import UNIX_NOW, cluster
+from support.worlds.views import UNIX_NOW, cluster, make_view
 
 from rrdns.cli.tables import render
+from rrdns.features.alerts.messages import Conditions
+from rrdns.features.alerts.rules import RULES
 from rrdns.features.cluster import web
 from rrdns.features.cluster.state import Cluster
 from rrdns.model.targets import Verdict
+from rrdns.web.concerns import Level
+from rrdns.web.headline import headline
 from rrdns.web.status import status, summary
 from rrdns.web.status_page import render as page_of
 from rrdns.web.view import View
@@ -59,6 +63,15 @@ def test_the_status_has_votes_and_their_result() -> None:
     # Without votes the node's state is unknown, although this server's own check sees it down.
     assert (second["state"], second["probed"]["state"], second["votes"]) == ("unknown", "down", {})
     assert third["state"] == "unknown"
+
+
+def test_an_outage_of_etcd_is_a_ticket_and_a_warning() -> None:
+    alone = _view(connected=False, alone_since=UNIX_NOW - 600, votes={})
+    view = make_view(features=alone.features)
+    alerts = {name for name, _ in Conditions().evaluate(view, []).values}
+    severities = {rule.name: rule.severity for rule in RULES if rule.name in alerts}
+    assert severities == {"RrdnsClusterAlone": "ticket"}
+    assert headline(status(view), UNIX_NOW).level is Level.WARNING
 
 
 def test_a_standalone_server_has_no_cluster_status() -> None:
