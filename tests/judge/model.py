@@ -10,9 +10,10 @@ from copy import deepcopy
 from dataclasses import dataclass, field
 
 from judge.observed import Answer
-from judge.surroundings import CATALOG, FILES, PATTERNS, Panel, Setup
+from judge.surroundings import BAD_ENDS, CATALOG, DATABASES, EXPORTS, FILES, PATTERNS, Panel, Setup
 
 HOSTED = (*PATTERNS, CATALOG)
+FETCHED = (*DATABASES, *EXPORTS)
 EVERYTHING = "everything"
 _FEW = 20
 
@@ -25,12 +26,14 @@ class Model:
     - `good` maps each source that has content to its domains, and those to their profiles.
     - `held` has the same for the fetched versions that are held back.
     - `api` is the API's list, which survives while the API is turned off.
+    - `texts` has the version that the server last read of each active source that is a text.
     """
 
     active: Setup = field(default_factory=Setup)
     good: dict[str, dict[str, str]] = field(default_factory=dict)
     held: dict[str, dict[str, str]] = field(default_factory=dict)
     api: dict[str, str] = field(default_factory=dict)
+    texts: dict[str, str] = field(default_factory=dict)
 
     @property
     def sources(self) -> list[str]:
@@ -49,6 +52,8 @@ class Model:
             listed = self.good.get(source, ()) if source in held else domains
             self.good[source] = dict.fromkeys(listed, setup.profile_of(source))
         self.good = {source: self.good[source] for source in self.sources if source in self.good}
+        texts = self.texts | setup.texts
+        self.texts = {source: texts[source] for source in self.sources if source in texts}
 
     def offered(self, panel: Panel) -> dict[str, dict[str, str]]:
         """Return what the API and the sources that work now would give."""
@@ -65,6 +70,8 @@ class Model:
     def fetch(self, panel: Panel, held: Collection[str], accepted: Collection[str]) -> None:
         """Note that the server has read all sources again, after the operator `accepted` some."""
         offered = self.offered(panel)
+        if self.active.is_text and self.active.sql in offered:
+            self.texts[self.active.sql] = panel.text
         for name in self.held.keys() & self.sources:
             # Only a catalog can be accepted after its source has failed.
             if name in held or (name == CATALOG and name in accepted):
@@ -119,15 +126,15 @@ def check_losses(
         if not lost or source in accepted:
             continue
         about = f"property 4: {source} has lost {len(lost)} of {len(domains)} domains"
-        assert not is_much(lost, domains), about
+        assert not is_much(lost, domains, after.texts.get(source, "")), about
         # A source that is turned off takes its domains along, whatever becomes of their profile.
-        is_off = ("sql" if source.startswith("sqlite:") else source) in after.active.off
+        is_off = ("sql" if source in FETCHED else source) in after.active.off
         if source not in (*HOSTED, "configuration", *FILES) and not is_off:
             profiles = {domains[name] for name in lost}
             assert profiles <= after.active.profiles.keys(), f"{about} with their profile"
         if source in after.sources and source != "configuration":
             assert now.get(source), f"{about}, and is empty"
-        if source.startswith("sqlite:") and after.active.sql in after.sources:
+        if source in FETCHED and after.active.sql in after.sources:
             assert now.get(after.active.sql), f"{about} to a wrong address"
 
 
@@ -142,7 +149,7 @@ def check_held(model: Model, offered: Mapping[str, Collection[str]], held: Colle
         taken = in_files if source == CATALOG else set()
         old, new = supplied.get(source, {}).keys() - taken, set(offered[source]) - taken
         assert old - new, f"property 7: {source} is held back, but has lost nothing"
-        assert not new or is_much(old - new, old), (
+        assert not new or is_much(old - new, old, model.texts.get(source, "")), (
             f"property 7: {source} is held back for {len(old - new)} of {len(old)} domains"
         )
 
@@ -162,6 +169,16 @@ def check_refusal(model: Model, setup: Setup) -> None:
     assert count > _FEW or is_emptied or is_renamed, f"property 7: refused for {count} domains"
 
 
-def is_much(lost: Collection[str], domains: Collection[str]) -> bool:
-    """Return whether a list would be held back for this loss."""
-    return len(lost) > max(_FEW, len(domains) / 10)
+def is_much(lost: Collection[str], domains: Collection[str], text: str = "") -> bool:
+    """Return whether a list of `domains` would be held back for this loss, given its new `text`."""
+    if len(lost) <= _FEW:
+        return False
+    return len(lost) > len(domains) / 10 or _ends_badly(text, lost, domains)
+
+
+def _ends_badly(text: str, lost: Collection[str], domains: Collection[str]) -> bool:
+    """Return whether a text ends with an error, or with a new name that is part of a lost one."""
+    unfinished = text.rpartition("\n")[2]
+    is_new = unfinished != "" and unfinished not in domains
+    is_cut = is_new and any(name.startswith(unfinished) for name in lost)
+    return is_cut or text.endswith(BAD_ENDS)
