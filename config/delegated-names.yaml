@@ -12,7 +12,7 @@ delegated:
   nameservers: [ns1.example.com, ns2.example.com]                               # CHANGE
   hosts: [mx1.example.com, mx2.example.com, mx3.example.com, mx4.example.com]   # CHANGE
 
-# The addresses of all name servers. With the secret, drains and `rrdns domain add` reach them all.
+# The addresses of all name servers. With the shared secret, a drain reaches all of them.
 # peers: {servers: [198.51.100.53, 203.0.113.53], secret_file: peers.key}
 
 # Alert if the parent zone no longer delegates the hosts to these name servers.
