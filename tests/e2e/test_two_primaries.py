@@ -89,6 +89,12 @@ class Server:
         config["zones"]["example.com"]["dnssec"] = True
         self.path.write_text(json.dumps(config))
 
+    def share_secret(self) -> None:
+        (self.directory / "peers.key").write_text("an example secret for the peers")
+        config = json.loads(self.path.read_text())
+        config["peers"]["secret_file"] = "peers.key"
+        self.path.write_text(json.dumps(config))
+
     def start(self) -> None:
         log = self.directory / "rrdns.log"
         log.unlink(missing_ok=True)
@@ -217,6 +223,24 @@ def test_a_returning_server_with_more_domains_keeps_them_to_itself(lab) -> None:
         each.run("domain", "add", DOMAINS[-1])
     wait_for_domains(place, len(DOMAINS))
     assert not place.ask("left1.test", "MX")
+
+
+@pytest.mark.parametrize("kind", ["bind"])
+def test_with_a_secret_one_command_changes_the_catalog_of_both_servers(lab) -> None:
+    first, second, place = lab
+    for each in (first, second):
+        each.share_secret()
+    first.run("reload")
+    second.start()
+    first.run("domain", "add", *DOMAINS[:-1])
+    wait_for_domains(place, len(DOMAINS) - 1)
+    second.run("domain", "remove", *DOMAINS[:2])
+    wait_for_domains(place, len(DOMAINS) - 3)
+    # The secondary takes the other server's catalog, which must have all changes.
+    first.kill()
+    second.run("domain", "add", DOMAINS[-1])
+    wait_for_domains(place, len(DOMAINS) - 2)
+    assert all(place.answers(DOMAINS[2:], "MX").values())
 
 
 @pytest.mark.parametrize("kind", ["bind"])
