@@ -56,13 +56,14 @@ class NewSources:
 
         sources = [each for each in self._config.sources.others if each.name in names]
         self.late, self.awaited = set(), dict.fromkeys(each.name for each in sources)
-        tasks = {asyncio.create_task(fetch(each)) for each in sources}
+        tasks = {asyncio.create_task(fetch(each), name=each.name) for each in sources}
         try:
             while tasks and not CLIENT_HAS_LEFT.get()():
                 _, tasks = await asyncio.wait(tasks, timeout=_POLL_SECONDS)
         finally:
             for task in tasks:
                 task.cancel()
+                self.failures[task.get_name()] = "the command was interrupted; reload again"
             # A cancelled fetch still has to end its command.
             await asyncio.gather(*tasks, return_exceptions=True)
 

@@ -108,6 +108,7 @@ async def test_an_interrupted_command_stops_waiting_and_accepts_nothing(move, lo
         has_left.return_value = True
         await until(reload.done, "the end of the reload")
         assert reload.result().refused
+        assert "sh could not be fetched: the command was interrupted" in reload.result().errors[0]
         assert served(service) == 100
         await until(lambda: not move.is_running(), "the end of the command")
 
