@@ -8,15 +8,16 @@ returns with the next one that can, whatever happened in between.
 """
 
 from collections import Counter
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field, replace
 
 from rrdns.config.lists.claims import Lists, fitted, followed
 from rrdns.config.lists.reserved_names import reserved_by
 from rrdns.model.domain_changes import rebased
 from rrdns.model.domains import NO_DOMAINS, DomainMap, newer_domains
+from rrdns.model.names import Name
 from rrdns.model.settings import Config
-from rrdns.model.sources import SourceState
+from rrdns.model.sources import Source, SourceState
 
 
 @dataclass(frozen=True, slots=True)
@@ -84,3 +85,11 @@ def needs_fetch(content: DomainMap | None, before: Config, after: Config) -> boo
     That is so if it has no content yet, or if a profile that its content names has just gone.
     """
     return content is None or not before.profiles.keys().isdisjoint(without_profile(content, after))
+
+
+def at_risk(source: Source, before: Served, after: Config) -> Iterator[Name]:
+    """Return the served domains that a new source may be taking over: no other one keeps them."""
+    others = {each.digest for each in after.sources.others if each is not source}
+    staying = (each.name for each in before.config.sources.others if each.digest in others)
+    kept = [*(before.lists[name] for name in staying), DomainMap.of(after.domains)]
+    return (name for name in before.config.domains if not any(name in each for each in kept))

@@ -1,11 +1,10 @@
 """Fetches the sources that a reload adds, so that it knows their domains before it decides."""
 
 import asyncio
-from collections.abc import Container, Iterator
+from collections.abc import Container
 from contextlib import suppress
 
-from rrdns.model.domains import DomainMap
-from rrdns.model.names import Name
+from rrdns.config.lists.served import Served, at_risk
 from rrdns.model.settings import Config
 from rrdns.model.sources import Source
 from rrdns.service.lists.domain_lists import DomainLists
@@ -71,19 +70,13 @@ class NewSources:
         from rrdns.features.domain_sources.fetcher import FetchError, fetch_list
 
         self.failures.pop(source.name, None)
+        before = Served(self._publisher.config, self._domain_lists.lists)
+        names = at_risk(source, before, self._config)
         try:
-            new, odd, _ = await fetch_list(source, self._config, self._at_risk(source))
+            new, odd, _ = await fetch_list(source, self._config, names)
         except Exception as error:
             # The source's ListSource retries the fetch, and reports an unexpected error.
             if isinstance(error, FetchError):
                 self.failures[source.name] = str(error)
             return None
         return Content(new, is_unsaved=True) if new or not odd.count else None
-
-    def _at_risk(self, source: Source) -> Iterator[Name]:
-        """Return the served domains that a source may be taking over: no other one keeps them."""
-        config, before, lists = self._config, self._publisher.config, self._domain_lists.lists
-        others = {each.digest for each in config.sources.others if each is not source}
-        kept = [lists[each.name] for each in before.sources.others if each.digest in others]
-        kept.append(DomainMap.of(config.domains))
-        return (name for name in before.domains if not any(name in each for each in kept))

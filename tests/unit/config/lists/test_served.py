@@ -3,7 +3,14 @@
 from support.worlds.served import OWN_ZONE, PROFILE, content, loaded, names, write_zones
 
 from rrdns.config.lists.claims import overruled
-from rrdns.config.lists.served import decide, needs_fetch, usable, with_list, without_profile
+from rrdns.config.lists.served import (
+    at_risk,
+    decide,
+    needs_fetch,
+    usable,
+    with_list,
+    without_profile,
+)
 from rrdns.model.domains import have_same_blocks
 from rrdns.model.names import from_text, to_text
 
@@ -67,3 +74,11 @@ def test_a_list_is_fetched_if_it_is_new_or_its_profile_has_just_gone(tmp_path):
     assert needs_fetch(gold, two, one)
     assert not needs_fetch(gold, one, one)
     assert not needs_fetch(content(["a.test"]), two, one)
+
+
+def test_a_new_source_may_take_over_only_domains_that_no_other_source_keeps(tmp_path):
+    files = loaded(tmp_path, API, COMMAND, {"names": ["kept.test", "moved.test"]}).from_files
+    before = decide(files, {"api": content(["added.test"]), "list": content(["fetched.test"])})
+    after = loaded(tmp_path, API, {"command": {"run": ["new"]}}, {"names": ["kept.test"]}).config
+    found = at_risk(after.sources.others[1], before, after)
+    assert set(found) == set(content(["moved.test", "fetched.test"]))

@@ -7,9 +7,11 @@ from pathlib import Path
 from unittest.mock import Mock
 
 import pytest
+from click.testing import CliRunner
 from support.servers.forking import forked_checker
 from support.waiting import until
 
+from rrdns.cli import cli
 from rrdns.model.names import from_text
 from rrdns.service.cold_start import load_or_recall
 from rrdns.service.lists import activation, new_sources
@@ -141,18 +143,26 @@ async def test_a_stop_ends_the_wait_of_a_start(move, long_wait):
 
 
 @pytest.mark.parametrize("other", ["no source", "the API", "the configuration"])
-async def test_a_line_in_latin_1_matters_only_if_no_other_source_has_its_domain(move, other):
+@pytest.mark.parametrize("old", ["file", "command"])
+async def test_a_line_in_latin_1_matters_only_if_no_other_source_has_its_domain(move, old, other):
     books = "xn--bcher-kva.test"
+    item = OLD if old == "file" else f"  - command: {{run: [cat, '{move.directory}/old.txt']}}\n"
+    move.edit(OLD, item)
     (move.directory / "old.txt").write_text("\n".join([*NAMES, books]))
     move.answer("\n".join(["bücher.test", *NAMES]).encode("latin-1"))
     if other == "the configuration":
         move.edit("[customer.test]", f"[customer.test, {books}]")
     async with move.stage.running() as service:
+        await until(lambda: served(service) == 100, "the old list")
+        await service.reload()
         if other == "the API":
             await service.domains.add([books], None)
-        move.edit(OLD, move.new)
+        move.edit(item, move.new)
+        check = ["check-config", "--fetch", "-c", str(move.stage.path)]
+        checked = await asyncio.to_thread(CliRunner().invoke, cli, check)
         done = await service.reload()
         assert done.refused is (other == "no source")
+        assert (checked.exit_code, f"lacks {books}" in checked.stderr) == (done.refused,) * 2
         if done.refused:
             assert f"sh could not be fetched: the list lacks {books}" in done.errors[0]
         assert served(service) == 100
