@@ -178,7 +178,7 @@ def is_much(lost: Collection[str], domains: Collection[str], text: str = "") -> 
 
 def _ends_badly(text: str, lost: Collection[str], domains: Collection[str]) -> bool:
     """Return whether a text ends with an error, or with a new name that is part of a lost one."""
-    unfinished = text.rpartition("\n")[2]
+    unfinished = text.rpartition("\n")[2].rstrip("\0")
     is_new = unfinished != "" and unfinished not in domains
     is_cut = is_new and any(name.startswith(unfinished) for name in lost)
     return is_cut or text.endswith(BAD_ENDS)
