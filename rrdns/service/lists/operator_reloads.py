@@ -5,7 +5,10 @@ from collections.abc import Container
 from dataclasses import replace
 from typing import NamedTuple
 
+from rrdns.config.lists.losses import losses
 from rrdns.config.lists.served import Served
+from rrdns.config.lists.shrinking import why_held_back
+from rrdns.process.threads import in_background
 from rrdns.service.accepted import AcceptedConfiguration
 from rrdns.service.lists.activation import Activation
 from rrdns.service.lists.domains import Domains
@@ -70,7 +73,8 @@ class OperatorReloads:
             answered = await lists.refetch(shown, start.time, failed)
             done = await lists.accept_fetches(shown, answered, done)
         warnings = [*done.warnings, *await self._accepted.save_now()]
-        if done.changes and not done.held_back:
+        is_applied = done.changes and not done.held_back
+        if is_applied and await in_background(_needs_accept, start.served, self._domains.served()):
             warnings += self._domains.peers_advice()
         return await self._with_fetches(replace(done, warnings=warnings), start, shown)
 
@@ -95,3 +99,11 @@ class OperatorReloads:
         return replace(
             done, changes=[*done.changes, *changes], warnings=[*done.warnings, *warnings]
         )
+
+
+def _needs_accept(before: Served, after: Served) -> bool:
+    """Return whether a plain reload might have refused this change, or held back a list."""
+    # A list that ends badly is held back at any percentage.
+    names = before.lists.keys() & after.lists.keys()
+    holds = (why_held_back(before.lists[name], after.lists[name], max_shrink=0) for name in names)
+    return any(holds) or bool(losses(before, after))
