@@ -7,6 +7,9 @@ from support.stages.verbs import Rrdns
 
 from rrdns.store.lists import ListFiles
 
+CAT = "command: {run: [cat, EXPORT]}"
+THOUSAND = [b"customer%d.test\n" % number for number in range(1000)]
+
 
 def test_a_valid_configuration_is_summed_up_in_one_line(rrdns: Rrdns, config_path: Path) -> None:
     result = rrdns("check-config")
@@ -94,6 +97,51 @@ def test_a_list_that_a_server_would_hold_back_is_a_warning(rrdns: Rrdns, config_
         assert result.exit_code == 0
         assert ("held back" in result.stderr) == (said is not None)
         assert said is None or f"listed.txt:1:1: warning: held back: {said}" in result.stderr
+
+
+def _with_saved_list(config_path: Path, item: str, source: str, names: list[bytes]) -> Path:
+    """Add a source whose last good list has `names`; return the file that it reads."""
+    text = config_path.read_text().replace("state_directory: null", "state_directory: .")
+    export = config_path.with_name("listed.txt")
+    config_path.write_text(f"{text}  - {item.replace('EXPORT', repr(str(export)))}\n")
+    ListFiles(config_path.parent).replace(source, names)
+    return export
+
+
+@pytest.mark.parametrize(("end", "status"), [("customer970.te", 0), ("Fatal error: no memory", 1)])
+def test_a_file_that_ends_badly_is_said_to_be_held_back(rrdns, config_path, end, status):
+    export = _with_saved_list(config_path, "file: listed.txt", "listed.txt", THOUSAND)
+    export.write_bytes(b"".join(THOUSAND[:970]) + end.encode())
+    result = rrdns("check-config", "--json")
+    assert result.exit_code == status
+    assert "listed.txt:1:1: warning: held back: 30 of 1000 domains are gone" in result.stderr
+    for output in result.stderr, result.stdout:
+        assert f"the list ends badly (line 971: {end})" in output
+
+
+@pytest.mark.parametrize(
+    ("count", "end", "reason"),
+    [(970, b"", None), (970, b"Killed\n", "(line 971: Killed)"), (0, b"", "all 1000 domains")],
+)
+def test_a_fetched_list_that_would_be_held_back_fails_strict(
+    rrdns, config_path, count, end, reason
+):
+    export = _with_saved_list(config_path, CAT, "cat", [b"+default\n", *THOUSAND, b"*\n"])
+    export.write_bytes(b"".join(THOUSAND[:count]) + end)
+    result = rrdns("check-config", "--fetch")
+    assert result.exit_code == 0
+    assert ("cat would be held back" in result.stderr) is bool(reason)
+    assert reason is None or reason in result.stderr
+    assert rrdns("check-config", "--fetch", "--strict").exit_code == bool(reason)
+
+
+@pytest.mark.parametrize(("name", "status"), [("bücher.test", 1), ("müller.test", 0)], ids=ascii)
+def test_a_fetched_line_in_latin_1_fails_only_for_a_served_domain(rrdns, config_path, name, status):
+    export = _with_saved_list(config_path, CAT, "cat", [b"+default\nxn--bcher-kva.test\n*\n"])
+    export.write_bytes(f"a.test\n{name}\n".encode("latin-1"))
+    result = rrdns("check-config", "--fetch")
+    assert (result.exit_code, "not UTF-8" in result.output) == (status, True)
+    assert ("the list lacks xn--bcher-kva.test" in result.stderr) is bool(status)
 
 
 def test_the_files_of_the_audit_are_checked(rrdns: Rrdns, config_path: Path) -> None:
