@@ -73,9 +73,10 @@ class OperatorReloads:
             answered = await lists.refetch(shown, start.time, failed)
             done = await lists.accept_fetches(shown, answered, done)
         warnings = [*done.warnings, *await self._accepted.save_now()]
-        is_applied = done.changes and not done.held_back
-        if is_applied and await in_background(_needs_accept, start.served, self._domains.served()):
-            warnings += self._domains.peers_advice()
+        advice = self._domains.peers_advice() if done.changes and not done.held_back else []
+        if advice:
+            is_loss = await in_background(_needs_accept, start.served, self._domains.served())
+            warnings += advice if is_loss else []
         return await self._with_fetches(replace(done, warnings=warnings), start, shown)
 
     def _start(self) -> _Start:
