@@ -116,6 +116,14 @@ def test_only_a_change_counts(letters, expected, last_step):
 
 
 @pytest.mark.parametrize(
+    ("letters", "rejects"),
+    [("", False), ("n", True), ("+nn", True), ("nn+", False), ("m", False), ("5", False)],
+)
+def test_only_a_latest_permanent_error_at_mail_from_rejects_the_sender(letters, rejects):
+    assert run(letters)[0].rejects_sender is rejects
+
+
+@pytest.mark.parametrize(
     ("letters", "verdict"),
     [
         ("55", Verdict.UP),
