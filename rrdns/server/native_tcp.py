@@ -34,6 +34,8 @@ class NativeTcpServer(TcpServer):
         self._core.is_alone = threads == 1
         self._threads = [LoopThread(f"tcp-{number}", self._core.run) for number in range(threads)]
         self._listeners: list[socket.socket] = []
+        # The connections that have left the compiled loops and wait for a deferred reply.
+        self._deferred: set[socket.socket] = set()
         self.wake = self._core.wake
         super().__init__(limits, self._core)
 
@@ -91,6 +93,8 @@ class NativeTcpServer(TcpServer):
         # Close the listeners only now, when no thread can still be using them.
         for listener in self._listeners:
             listener.close()
+        while self._deferred:
+            self._deferred.pop().close()
         await super().close()
 
     def shed(self, count: int) -> None:
@@ -144,11 +148,12 @@ class NativeTcpServer(TcpServer):
         if answer_later is not None:
             descriptor, unsent, unread = self._core.hand_over()
             connection = socket.socket(fileno=descriptor)
+            self._deferred.add(connection)
             loop = asyncio.get_running_loop()
 
             def go_on(reply: bytes) -> None:
                 begun = TransferHandover(unsent, reply, iter(()), unread)
-                loop.call_soon_threadsafe(self.take_over, connection, slot, begun)
+                loop.call_soon_threadsafe(self._end_wait, connection, slot, begun)
 
             answer_later(go_on)
         elif reply is None or rest is None:
@@ -158,6 +163,11 @@ class NativeTcpServer(TcpServer):
             connection = socket.socket(fileno=descriptor)
             self.take_over(connection, slot, TransferHandover(unsent, reply, rest, unread))
         return True
+
+    def _end_wait(self, connection: socket.socket, slot: int, begun: TransferHandover) -> None:
+        if connection in self._deferred:
+            self._deferred.remove(connection)
+            self.take_over(connection, slot, begun)
 
     def sleep(self) -> bool:
         """Ask for a `wake` signal when a query is queued; return False if one already is."""

@@ -136,3 +136,18 @@ def _sockets() -> int:
 async def _answers(peer: tuple[asyncio.StreamReader, asyncio.StreamWriter]) -> None:
     peer[1].write(framed(make_query(MX1)))
     assert rcode(await message(peer[0])) == NOERROR
+
+
+@pytest.mark.parametrize("is_ready", [False, True])
+async def test_a_stop_closes_a_connection_that_waits_for_a_deferred_reply(is_ready) -> None:
+    senders = []
+    async with serving("native") as stage:
+        stage.server.misses.take_later = lambda: senders.append
+        with socket.create_connection(stage.place) as client:
+            client.sendall(framed(make_query(MX1, ANY)))
+            await until(lambda: senders, "the deferred query")
+            await stage.server.close()
+            if is_ready:
+                senders[0](b"too late")
+            client.setblocking(False)
+            assert await asyncio.get_running_loop().sock_recv(client, 100) == b""
