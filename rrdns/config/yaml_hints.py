@@ -132,11 +132,12 @@ def _open_quote(text: str, loader: type, line: int) -> int | None:
     """Return the first line of a multi-line quoted string that ends on `line`, or None."""
     try:
         for token in yaml.scan(text, Loader=loader):
-            if token.start_mark.line > line:
+            start, end = token.start_mark, token.end_mark
+            if start is None or end is None or start.line > line:
                 break
             is_quoted = isinstance(token, yaml.ScalarToken) and not token.plain
-            if is_quoted and token.start_mark.line < line == token.end_mark.line:
-                return int(token.start_mark.line)
+            if is_quoted and start.line < line == end.line:
+                return int(start.line)
     except yaml.YAMLError:
         # The scanner itself failed before it found such a string.
         return None
