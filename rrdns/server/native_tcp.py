@@ -93,6 +93,8 @@ class NativeTcpServer(TcpServer):
         # Close the listeners only now, when no thread can still be using them.
         for listener in self._listeners:
             listener.close()
+        # A deferred reply that is ready needs one iteration to reach `_end_wait`.
+        await asyncio.sleep(0)
         while self._deferred:
             self._deferred.pop().close()
         await super().close()

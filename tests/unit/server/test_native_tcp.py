@@ -138,16 +138,17 @@ async def _answers(peer: tuple[asyncio.StreamReader, asyncio.StreamWriter]) -> N
     assert rcode(await message(peer[0])) == NOERROR
 
 
-@pytest.mark.parametrize("is_ready", [False, True])
-async def test_a_stop_closes_a_connection_that_waits_for_a_deferred_reply(is_ready) -> None:
+@pytest.mark.parametrize("ready", ["before", "after", "never"])
+async def test_a_stop_sends_a_deferred_reply_that_is_ready_and_closes(ready) -> None:
     senders = []
     async with serving("native") as stage:
         stage.server.misses.take_later = lambda: senders.append
-        with socket.create_connection(stage.place) as client:
-            client.sendall(framed(make_query(MX1, ANY)))
-            await until(lambda: senders, "the deferred query")
-            await stage.server.close()
-            if is_ready:
-                senders[0](b"too late")
-            client.setblocking(False)
-            assert await asyncio.get_running_loop().sock_recv(client, 100) == b""
+        reader, writer = await stage.connect()
+        writer.write(framed(make_query(MX1, ANY)))
+        await until(lambda: senders, "the deferred query")
+        if ready == "before":
+            senders[0](b"reply")
+        await stage.server.close()
+        if ready == "after":
+            senders[0](b"reply")
+        assert await reader.read() == (framed(b"reply") if ready == "before" else b"")
