@@ -21,7 +21,9 @@ def prefix(stash: Path) -> list[str]:
     skip_in_gvisor("private mount namespaces")
     lines = ["set -e"]
     replaced: dict[Path, Path] = {}
-    for needed in dict.fromkeys(Path(p).resolve() for p in (sys.base_prefix, sys.prefix, ROOT)):
+    # A link, such as pyenv's, may be in a closed directory although its target is not.
+    paths = [Path(each) for each in (sys.base_prefix, sys.prefix, ROOT)]
+    for needed in dict.fromkeys([*(each.resolve() for each in paths), *paths]):
         blocked = _blocked(needed)
         if blocked is None:
             continue
