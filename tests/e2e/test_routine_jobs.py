@@ -411,8 +411,8 @@ async def test_no_routine_job_pages(tmp_path: Path) -> None:
         history = await site.servers[0].run("history")
         assert re.findall("outage|degraded|fail", history) == [], history
 
-        # The same loss of IPv6 does page if nobody planned it.
-        await site.switch_off(*site.addresses("filter2"))
+        # An outage does page, so the checks above can fail.
+        await site.switch_off()
         await until(lambda: all(server.pages for server in site.servers), "a page")
         await site.until(lambda _: site.critical, "a critical status")
 
