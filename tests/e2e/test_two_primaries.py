@@ -1,5 +1,6 @@
 """A new or stale rrdns server never takes zones from a real secondary, and losses are repaired."""
 
+import itertools
 import json
 import os
 import shutil
@@ -11,12 +12,15 @@ from pathlib import Path
 import dns.message
 import dns.query
 import dns.rcode
+import dns.tsig
 import pytest
 from support.machines.ports import free_port
 from support.machines.processes import Background
 from support.servers.secondaries import Place, Secondaries
 from support.servers.serving import RRDNS, rrdns
 from support.waiting import wait_until
+
+from rrdns.features.secondaries.catalog_changes import is_provisional
 
 pytestmark = pytest.mark.slow
 
@@ -236,6 +240,20 @@ def test_with_a_secret_one_command_changes_the_catalog_of_both_servers(lab) -> N
     wait_for_domains(place, len(DOMAINS) - 1)
     second.run("domain", "remove", *DOMAINS[:2])
     wait_for_domains(place, len(DOMAINS) - 3)
+    query, spares = dns.message.make_query(CATALOG, "SOA"), itertools.count()
+    query.use_tsig(dns.tsig.Key("fleet", SECRET))
+
+    def serial(address: str) -> int:
+        return dns.query.tcp(query, address, 30, place.primary_port).answer[0][0].serial
+
+    def is_confirmed() -> bool:
+        second.run("domain", "add", f"spare{next(spares)}.test")
+        return not is_provisional(serial(SECOND), int(time.time()))
+
+    # A new server keeps a provisional serial until a comparison with its peer has confirmed it.
+    wait_until(is_confirmed, 120, "the second server's confirmation", pause_seconds=0.5)
+    # After a burst of changes, the servers could give different catalogs the same serial.
+    wait_until(lambda: time.time() > max(serial(HERE), serial(SECOND)) + 2, 120, "the clock")
     # The secondary takes the other server's catalog, which must have all changes.
     first.kill()
     second.run("domain", "add", DOMAINS[-1])
