@@ -2,11 +2,11 @@
 
     python -m tools.lock [--upgrade]
 
-`everything.txt` is resolved first, for all supported versions of Python at once. Each other file
-is a subset of it, so that any of them can be installed together. A version that still fits stays as
-it is; `--upgrade` takes the newest of each.
+`everything.txt` is resolved first. Each other file is a subset of it, so that any of them can be
+installed together. A version that still fits stays as it is; `--upgrade` takes the newest of each.
 """
 
+import re
 import subprocess
 import sys
 import sysconfig
@@ -19,7 +19,7 @@ ROOT = Path(__file__).parents[1]
 PROJECT = ROOT / "pyproject.toml"
 LOCKS = ROOT / "requirements"
 EVERYTHING = "everything.txt"
-PYTHONS = ("3.11", "3.12", "3.13", "3.14", "3.15")
+PYTHON = (ROOT / ".python-version").read_text().strip()
 MACHINES = ("x86_64", "aarch64")
 
 
@@ -28,10 +28,10 @@ def plan(document: Mapping[str, Any]) -> dict[str, list[str]]:
     # The Debian package and the image install every run-*.txt, so the `dev` extra must not get one.
     extras = [name for name in document["project"]["optional-dependencies"] if name != "dev"]
     return {
-        EVERYTHING: ["pyproject.toml", "--all-extras", "--group=dev"],
+        EVERYTHING: ["pyproject.toml", "--all-extras"],
         "run.txt": ["pyproject.toml"],
         **{f"run-{extra}.txt": ["pyproject.toml", f"--extra={extra}"] for extra in extras},
-        **{f"{group}.txt": [f"--group={group}"] for group in ("build", "fuzz", "lock", "pip")},
+        **{f"{group}.txt": [f"--group={group}"] for group in ("build", "fuzz", "lock")},
     }
 
 
@@ -45,28 +45,36 @@ def write(name: str, *words: str) -> None:
     others = [] if name == EVERYTHING else [f"--constraints=requirements/{EVERYTHING}"]
     command = uv(
         *(*words, *others),
-        *("--universal", f"--python-version={PYTHONS[0]}", "--generate-hashes"),
+        *("--universal", f"--python-version={PYTHON}", "--generate-hashes"),
         *("--custom-compile-command=make lock", f"--output-file=requirements/{name}"),
     )
     subprocess.run(command, cwd=ROOT, check=True, stdout=subprocess.DEVNULL)
+    drop_unused_hashes(LOCKS / name)
+
+
+def drop_unused_hashes(path: Path) -> None:
+    """Delete the hashes of wheels for older Pythons, which uv omits only from a pylock.toml."""
+    options = ("--no-deps", "--universal", f"--python-version={PYTHON}", "--format=pylock.toml")
+    usable = subprocess.check_output(uv(str(path), *options), text=True)
+    option = re.compile(r" \\\n +--hash=sha256:(\w+)")
+    path.write_text(option.sub(lambda one: one[0] if one[1] in usable else "", path.read_text()))
 
 
 def without_wheels() -> list[str]:
-    """Return the Python versions and architectures for which a locked package has no wheel."""
+    """Return the architectures for which a locked package has no wheel."""
     started = {
-        f"{python} {machine}": subprocess.Popen(
+        machine: subprocess.Popen(
             uv(
                 *(f"requirements/{EVERYTHING}", "--no-deps", "--only-binary=:all:"),
-                f"--python-version={python}",
+                f"--python-version={PYTHON}",
                 f"--python-platform={machine}-manylinux_2_28",
             ),
             cwd=ROOT,
             stdout=subprocess.DEVNULL,
         )
-        for python in PYTHONS
         for machine in MACHINES
     }
-    return [place for place, process in started.items() if process.wait() != 0]
+    return [machine for machine, process in started.items() if process.wait() != 0]
 
 
 def main() -> None:
@@ -79,7 +87,7 @@ def main() -> None:
         if path.name not in files:
             path.unlink()
     if missing := without_wheels():
-        sys.exit(f"no wheels for Python {', '.join(missing)}: see above")
+        sys.exit(f"no wheels for Python {PYTHON} on {', '.join(missing)}: see above")
 
 
 if __name__ == "__main__":

@@ -2,16 +2,16 @@
 
 import re
 import tomllib
-from collections.abc import Iterator
 from typing import NamedTuple
 
 import pytest
 from packaging.requirements import Requirement
 from packaging.utils import canonicalize_name
 
-from tools.lock import EVERYTHING, LOCKS, PROJECT, plan
+from tools.lock import EVERYTHING, LOCKS, PROJECT, PYTHON, plan
 
 DOCUMENT = tomllib.loads(PROJECT.read_text())
+GROUPS = DOCUMENT["dependency-groups"]
 FILES = sorted(plan(DOCUMENT))
 PIN = re.compile(r"([a-z0-9-]+)==(\S+)(?: ; .*)? \\")
 HASH = re.compile(r"    --hash=sha256:[0-9a-f]{64}(?: \\)?")
@@ -44,11 +44,6 @@ def pins(file: str) -> dict[str, Pin]:
     return found
 
 
-def group(name: str) -> Iterator[str]:
-    for entry in DOCUMENT["dependency-groups"][name]:
-        yield from [entry] if isinstance(entry, str) else group(entry["include-group"])
-
-
 def asked(file: str) -> list[Requirement]:
     """Return the dependencies in pyproject.toml that the given requirements file must cover."""
     wanted = []
@@ -62,8 +57,8 @@ def asked(file: str) -> list[Requirement]:
             case ("--extra", _, name):
                 wanted += extras[name]
             case ("--group", _, name):
-                wanted += group(name)
-    return [Requirement(text) for text in wanted]
+                wanted += GROUPS[name]
+    return [one for one in map(Requirement, wanted) if one.name != "rrdns"]
 
 
 def test_each_part_has_its_file() -> None:
@@ -93,18 +88,22 @@ def test_the_files_can_be_installed_together_and_every_pin_has_hashes(file: str)
 
 
 def test_build_requirements_match_the_pins() -> None:
-    assert DOCUMENT["build-system"]["requires"] == list(group("build"))
+    assert DOCUMENT["build-system"]["requires"] == GROUPS["build"]
 
 
-def test_the_dev_extra_equals_the_dev_group_and_includes_the_other_extras() -> None:
+def test_the_dev_extra_includes_the_other_extras() -> None:
     extras = DOCUMENT["project"]["optional-dependencies"]
-    assert sorted(extras["dev"]) == sorted(group("dev"))
-    assert {one for extra in extras.values() for one in extra} == set(extras["dev"])
+    (itself,) = (one for one in map(Requirement, extras["dev"]) if one.name == "rrdns")
+    assert itself.extras == set(extras) - {"dev"}
 
 
-@pytest.mark.parametrize("name", DOCUMENT["dependency-groups"])
+def test_the_lock_is_for_the_oldest_supported_python() -> None:
+    assert DOCUMENT["project"]["requires-python"] == f">={PYTHON}"
+
+
+@pytest.mark.parametrize("name", GROUPS)
 def test_no_group_fetches_rrdns_from_the_index(name: str) -> None:
-    assert "rrdns" not in {canonicalize_name(Requirement(text).name) for text in group(name)}
+    assert "rrdns" not in {canonicalize_name(Requirement(text).name) for text in GROUPS[name]}
 
 
 def test_the_package_and_the_image_get_no_development_tools() -> None:
