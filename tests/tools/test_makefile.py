@@ -3,17 +3,16 @@
 import os
 import re
 import shlex
+import shutil
 import stat
 import subprocess
 import sys
-import tomllib
 from collections.abc import Callable
 from pathlib import Path
 
 import pytest
-from packaging.specifiers import SpecifierSet
 
-from tools.lock import PYTHONS
+from tools.lock import PYTHON
 
 ROOT = Path(__file__).parents[2]
 
@@ -38,7 +37,7 @@ def test_a_changed_extension_source_is_rebuilt(
         for kind in ("pyx", "pxd", "pxi")
         for path in (ROOT / "rrdns").rglob(f"*.{kind}")
     ]
-    locks = {"requirements/run.txt", "requirements/build.txt", "requirements/pip.txt"}
+    locks = {"requirements/run.txt", "requirements/build.txt"}
     assert {"pyproject.toml", "setup.py", *locks, *map(str, sources)} == set(needed.split())
 
 
@@ -52,8 +51,8 @@ def test_ci_runs_the_quick_hidden_and_slow_tests(require_program: Callable[[str]
     assert "pytest" not in commands
 
 
-def test_ci_repeats_the_tests_on_the_newest_python() -> None:
-    steps = rf"(?s)make setup PYTHON=\S*python{PYTHONS[-1]}\n(.*) make test\n"
+def test_ci_repeats_the_tests_with_unusual_settings() -> None:
+    steps = r"(?s)  make setup\n(.*) make test\n"
     [settings] = re.findall(steps, (ROOT / ".ci/run").read_text())
     assert {"TZ", "FORCE_COLOR", "TMPDIR", "http_proxy"} <= set(re.findall(r"(\w+)=", settings))
 
@@ -91,7 +90,7 @@ def source(tmp_path: Path) -> Path:
     return directory
 
 
-@pytest.mark.parametrize("target", ["deb", "test-lowest"])
+@pytest.mark.parametrize("target", ["deb", "test-newest"])
 def test_a_source_path_with_a_space_stays_one_word(
     require_program, source: Path, target: str
 ) -> None:
@@ -104,63 +103,85 @@ def test_a_source_path_with_a_space_stays_one_word(
     assert all(str(source) in path for path in paths)
 
 
-@pytest.mark.parametrize("version", ["3.9.2", "3.10.12", "3.11.0", "3.14.1", "3.14.2"])
-def test_an_unsupported_python_is_refused_before_venv_is_created(
-    require_program, source: Path, version: str
-) -> None:
+def fake_python(path: Path, version: str) -> None:
+    """Write a Python that claims a version. Its `-m venv` records the version, and ends make."""
     numbers = tuple(map(int, version.split(".")))
-    (source / "sitecustomize.py").write_text(f"import sys; sys.version_info = {numbers}")
-    # This stub ends the set-up before it installs anything.
-    (source / "venv.py").write_text("import os, sys; os.mkdir('.venv'); sys.exit(1)")
+    path.parent.mkdir(parents=True, exist_ok=True)
+    path.write_text(
+        f"""#!/bin/sh
+        [ "$2" != venv ] || {{ echo {version} >created; exit 1; }}
+        exec {shlex.quote(sys.executable)} -c "import sys; sys.version_info = {numbers}; $2"
+        """
+    )
+    path.chmod(0o755)
+
+
+def make_with(require_program, source: Path, pythons: dict[str, str], *words: str) -> str:
+    """Run make with only these Pythons on the PATH, and return its standard error."""
+    programs = source.parent / "bin"
+    programs.mkdir()
+    for name, version in pythons.items():
+        fake_python(programs / name, version)
+    for name in ("echo", "rm"):
+        (programs / name).symlink_to(shutil.which(name))
     done = subprocess.run(
-        [require_program("make"), "setup", f"PYTHON={shlex.quote(sys.executable)}"],
+        [require_program("make"), *words],
         cwd=source,
-        env={"PATH": os.environ["PATH"], "PYTHONPATH": str(source)},
+        env={"PATH": str(programs)},
         capture_output=True,
         text=True,
         timeout=60,
         check=False,
     )
-    project = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]
-    is_supported = version in SpecifierSet(project["requires-python"])
-    assert (source / ".venv").exists() == is_supported
-    assert (f"Python {version}. Choose another with PYTHON=" in done.stderr) != is_supported
+    assert done.returncode == 2
+    return done.stderr
 
 
 @pytest.mark.parametrize(
-    "words",
-    ["wheel", "install", "install WHEEL=rrdns.whl", "install WHEEL=rrdns.whl DESTDIR=stage"],
+    ("pythons", "chosen"),
+    [
+        ({"python3": "3.15.0"}, "3.15.0"),
+        ({"python3": "3.16.0"}, "3.16.0"),
+        ({"python3.15": "3.15.1"}, "3.15.1"),
+        ({"python3": "3.11.2", "python3.15": "3.15.1"}, "3.15.1"),
+        ({"python3": "3.16.0", "python3.15": "3.15.1"}, "3.15.1"),
+    ],
 )
-def test_install_refuses_an_old_python_before_it_changes_anything(require_program, source, words):
-    (source / "sitecustomize.py").write_text("import sys; sys.version_info = (3, 9, 18)")
-    (source / "venv.py").write_text("import os, sys; os.mkdir('.venv'); sys.exit(1)")
+def test_python_is_found_under_either_name(require_program, source, pythons, chosen) -> None:
+    make_with(require_program, source, pythons, "run")
+    assert (source / "created").read_text().strip() == chosen
+
+
+@pytest.mark.parametrize("pythons", [{}, {"python3": "3.14.8"}], ids=["none", "old"])
+@pytest.mark.parametrize(
+    "words", ["run", "test", "wheel", "install WHEEL=rrdns.whl", "deb WHEEL=rrdns.whl"]
+)
+def test_an_old_python_is_refused_before_anything_changes(require_program, source, pythons, words):
+    fake_python(source / ".venv/bin/python", "3.11.2")
     (source / "build/wheel").mkdir(parents=True)
     before = set(source.rglob("*"))
-
-    def refusal(*arguments):
-        done = subprocess.run(
-            [require_program("make"), *arguments, f"PYTHON={shlex.quote(sys.executable)} -B"],
-            cwd=source,
-            env={"PATH": os.environ["PATH"], "PYTHONPATH": str(source)},
-            capture_output=True,
-            text=True,
-            timeout=60,
-            check=False,
-        )
-        # make prints each step that it runs.
-        assert (done.returncode, done.stdout) == (2, "")
-        return done.stderr.splitlines()[0]
-
-    message = refusal(*words.split())
-    assert "this is Python 3.9.18" in message
-    assert message == refusal("run")
+    said = make_with(require_program, source, pythons, *words.split())
+    (sentence,) = (line for line in said.splitlines() if not line.startswith("make"))
+    assert sentence.startswith(f"rrdns needs Python {PYTHON}: install it")
     assert set(source.rglob("*")) == before
 
 
-def test_an_existing_venv_needs_no_other_python(require_program) -> None:
-    commands = make(
-        require_program, "--dry-run", "--old-file=.venv/.runs", "test", "PYTHON=python3.10"
-    )
+@pytest.mark.parametrize("version", ["3.11.2", None], ids=["old", "uninstalled"])
+def test_a_finished_venv_without_a_supported_python_is_replaced(require_program, source, version):
+    (source / ".venv").mkdir()
+    (source / ".venv/.runs").touch()
+    if version is not None:
+        fake_python(source / ".venv/bin/python", version)
+    make_with(require_program, source, {"python3": "3.15.0"}, "run")
+    assert not (source / ".venv").exists()
+    assert (source / "created").exists()
+
+
+def test_an_existing_venv_needs_no_other_python(require_program, source: Path) -> None:
+    fake_python(source / ".venv/bin/python", "3.15.0")
+    (source / ".venv/.runs").touch()
+    words = (f"--directory={source}", "--dry-run", "test", "PYTHON=python3.10")
+    commands = make(require_program, *words)
     assert "tools.run_tests" in commands
     assert "python3.10" not in commands
 
@@ -183,9 +204,8 @@ def test_install_expands_a_leading_tilde_in_destdir(require_program, monkeypatch
     assert f"s|{expanded}/opt/rrdns|/opt/rrdns|g" in commands
 
 
-@pytest.mark.parametrize("target", ["test-lowest", "test-newest"])
-def test_other_library_versions_get_the_slow_tests_too(require_program, target) -> None:
-    commands = make(require_program, "--dry-run", "--old-file=setup", target)
+def test_the_newest_libraries_get_the_slow_tests_too(require_program) -> None:
+    commands = make(require_program, "--dry-run", "--old-file=setup", "test-newest")
     assert 'pytest -m "slow or not slow" tests/unit\n' in commands
 
 
