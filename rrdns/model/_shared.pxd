@@ -6,18 +6,9 @@ The atomic functions are the compiler's own (GCC, Clang).
 from libc.stdint cimport uint8_t, uint64_t
 from libc.string cimport memset
 
-cdef extern from *:
-    """
-    #if PY_VERSION_HEX >= 0x030E0000
-    #define rrdns_hash(octets, size) ((uint64_t) Py_HashBuffer((octets), (Py_ssize_t) (size)))
-    #else
-    /* Python 3.13 exports this function but has no public declaration. */
-    PyAPI_FUNC(Py_hash_t) _Py_HashBytes(const void *, Py_ssize_t);
-    #define rrdns_hash(octets, size) ((uint64_t) _Py_HashBytes((octets), (Py_ssize_t) (size)))
-    #endif
-    """
+cdef extern from "Python.h":
     # The same value as Python's `hash()` of these bytes; its key is random in each process.
-    uint64_t hash_of "rrdns_hash"(const uint8_t *octets, size_t size) noexcept nogil
+    uint64_t hash_of "(uint64_t) Py_HashBuffer"(const uint8_t *octets, size_t size) noexcept nogil
 
 cdef extern from "<stdlib.h>" nogil:
     int posix_memalign(void **memory, size_t alignment, size_t size)

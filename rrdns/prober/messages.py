@@ -11,7 +11,6 @@ import struct
 import sys
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
-from enum import Enum
 from typing import Any, Final
 
 from rrdns.health import check_state, damping, load, slowdown, state
@@ -177,17 +176,7 @@ _CLASSES: Final = {
 class _Reader(pickle.Unpickler):
     def find_class(self, module_name: str, global_name: str) -> Any:
         """Return a class that is allowed in messages; raises UnpicklingError for any other."""
-        if (module_name, global_name) == ("builtins", "getattr"):
-            # Debian 12's Python 3.11.2 pickles a member of an enumeration as getattr(class, name).
-            return _member
         cls = _CLASSES.get((module_name, global_name))
         if cls is None:
             raise pickle.UnpicklingError(f"{module_name}.{global_name} is not allowed in a message")
         return cls
-
-
-def _member(enumeration: type[Enum], name: str) -> Enum:
-    """Look up an enum member: a safe replacement for getattr during unpickling."""
-    if not issubclass(enumeration, Enum):
-        raise pickle.UnpicklingError(f"{enumeration} is no enumeration")
-    return enumeration[name]

@@ -8,7 +8,7 @@ import ssl
 from contextlib import suppress
 from functools import lru_cache
 from pathlib import Path
-from typing import Any, Final
+from typing import Final
 
 from rrdns.model.targets import TlsSession
 from rrdns.smtp.certificates import read_chain
@@ -22,15 +22,11 @@ MAX_HANDSHAKE_BYTES: Final = 32 * 1024
 # X509_V_ERR_HOSTNAME_MISMATCH of OpenSSL.
 _OTHER_NAME: Final = 62
 _READ_BYTES: Final = 16 * 1024
-_DER: Final = 2
 # Finite-field Diffie-Hellman is excluded: the node could choose parameters that are very slow.
 _STRONG: Final = "DEFAULT:!kDHE"
 # The ciphers of opportunistic TLS (RFC 7435), where old suites and short keys are better than plain
 # text.
 _ANY: Final = "ALL:!aNULL:!eNULL:!kDHE:!kPSK:!kSRP:@SECLEVEL=0"
-# Allows servers without secure renegotiation (RFC 5746). Python 3.12 names it
-# ssl.OP_LEGACY_SERVER_CONNECT.
-_LEGACY_SERVER_CONNECT: Final = 0x4
 
 
 class TlsDialogue:
@@ -85,7 +81,7 @@ class TlsDialogue:
 
     def certificates(self) -> list[bytes]:
         """Return the certificates in DER that the peer has shown, its own first."""
-        return _shown_chain(self._ssl)
+        return self._ssl.get_unverified_chain()
 
     def session(self) -> TlsSession | None:
         """Return the TLS version, cipher and certificate details; None without a certificate."""
@@ -144,7 +140,8 @@ def _context(verify: bool, named: bool, _stamp: object) -> ssl.SSLContext:
         context.load_default_certs()
     else:
         context.verify_mode = ssl.CERT_NONE
-        context.options |= _LEGACY_SERVER_CONNECT
+        # Allow servers without secure renegotiation (RFC 5746).
+        context.options |= ssl.OP_LEGACY_SERVER_CONNECT
     return context
 
 
@@ -167,25 +164,7 @@ def _chain_that_counts(connection: ssl.SSLObject, *, verified: bool) -> list[byt
     Without verification, that is only the leaf certificate. With it, it is the verified path to the
     CA. Peers may send more, such as an expired cross-certificate for old clients.
     """
-    if verified:
-        return _chain(connection, "get_verified_chain")
-    return _shown_chain(connection)[:1]
-
-
-def _shown_chain(connection: ssl.SSLObject) -> list[bytes]:
-    """Return the peer's certificates in DER, verified or not."""
-    return _chain(connection, "get_unverified_chain")
-
-
-def _chain(connection: ssl.SSLObject, method: str) -> list[bytes]:
-    # The methods that return the certificate chain are public from Python 3.13 on. Since 3.10 they
-    # exist on the private `_sslobj`.
-    public: Any = getattr(connection, method, None)
-    if public is not None:
-        return list(public())
-    private: Any = connection
-    shown = getattr(private._sslobj, method)() or ()  # noqa: SLF001
-    return [certificate.public_bytes(_DER) for certificate in shown]
+    return connection.get_verified_chain() if verified else connection.get_unverified_chain()[:1]
 
 
 def _words(error: ssl.SSLError) -> str:

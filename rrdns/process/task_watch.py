@@ -57,8 +57,7 @@ class TaskWatch:
         task = asyncio.Task(work, loop=loop, **options)
         task.add_done_callback(self._on_done)
         if self._failed:
-            # The task gets its name only after this method has returned.
-            loop.call_soon(lambda: self._failed.pop(_name_of(task), None))
+            self._failed.pop(_name_of(task), None)
         return task
 
     def _on_done(self, task: asyncio.Task[Any]) -> None:
@@ -100,7 +99,6 @@ def _has_unretrieved_exception(task: asyncio.Task[Any]) -> bool:
 def _name_of(task: asyncio.Task[Any]) -> str:
     """Return a task's name, or its coroutine's if asyncio has only numbered the task."""
     name = task.get_name()
-    # With a task factory, Python 3.13 names an unnamed task "None".
-    if name == "None" or name.startswith("Task-"):
+    if name.startswith("Task-"):
         return getattr(task.get_coro(), "__qualname__", name)
     return name

@@ -17,7 +17,7 @@ from bench.measure.isolation import ScenarioError, isolated
 from bench.report.results import load
 from bench.report.tables import Section
 
-# The test process may have threads, which makes Python 3.12 and later warn about fork().
+# The test process may have threads, which makes Python warn about fork().
 pytestmark = pytest.mark.filterwarnings("ignore:.*fork:DeprecationWarning")
 
 

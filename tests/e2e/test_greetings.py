@@ -15,11 +15,10 @@ from support.waiting import wait_until
 # RFC 5321, section 4.1.2: a domain, or an address literal.
 LABEL = "[A-Za-z0-9](?:[A-Za-z0-9-]*[A-Za-z0-9])?"
 VALID = re.compile(rf"{LABEL}(?:\.{LABEL})+|\[[0-9.]+\]|\[IPv6:[0-9A-Fa-f:.]+\]")
-# Gives the process a host name of its own; the number is CLONE_NEWUTS.
+# Gives the process a host name of its own.
 TAKE_NAME = """\
-import ctypes, socket
-if ctypes.CDLL(None).unshare(0x04000000):
-    sys.exit("cannot create a UTS namespace")
+import os, socket
+os.unshare(os.CLONE_NEWUTS)
 socket.sethostname({!r})
 """
 

@@ -20,7 +20,7 @@ def advice(owner: Path | str, keys: Path) -> str:
 
 def advice_in_server(keys: Path) -> str:
     """Return the advice to give a key file or directory to this process's user."""
-    if not os.path.exists(keys):  # noqa: PTH110 - Path.exists raises PermissionError before 3.14
+    if not keys.exists():
         # No owner would help, and the keys may be those of the unit, which needs their owner.
         return (
             "the server's user cannot enter a directory above it; if that is /var/lib/private,"

@@ -31,12 +31,10 @@ def request_options(url: str, context: ssl.SSLContext | bool) -> dict[str, Any]:
 
 
 def tls_context() -> ssl.SSLContext:
-    """Return a context that accepts the same certificates on every Python version; reads files."""
+    """Return Python's default context, but without its strict checks; reads files."""
     context = ssl.create_default_context()
-    # Python 3.13 changed the defaults of the next two flags, so set them explicitly. X509_STRICT
-    # would reject a CA certificate made with a plain `openssl req`.
+    # X509_STRICT would reject a CA certificate made with a plain `openssl req`.
     context.verify_flags &= ~ssl.VERIFY_X509_STRICT
-    context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN
     return context
 
 

@@ -9,7 +9,6 @@ A forked server does not renew its signatures on the hour; see `renewals.py`.
 """
 
 import atexit
-import ctypes
 import fcntl
 import gc
 import importlib
@@ -92,7 +91,6 @@ REPLACEMENTS = {
 }
 _STARTED_WITH = ("PYTHON", "LANG", "LC_", "LD_", "OPENSSL")
 _IN_NAMESPACE = ["ip", "netns", "exec"]
-_CLONE_NEWNET = 0x40000000
 # This file also runs as a script, which cannot import `support.waiting` at this point.
 _DEADLINE_SECONDS = 120.0
 _LONGEST_PAUSE_SECONDS = 0.01
@@ -265,8 +263,7 @@ class Forked:
 def enter(namespace):
     """Move the calling thread into the named network namespace."""
     with Path("/run/netns", namespace).open() as file:
-        if ctypes.CDLL(None, use_errno=True).setns(file.fileno(), _CLONE_NEWNET):
-            raise OSError(ctypes.get_errno(), "setns")
+        os.setns(file, os.CLONE_NEWNET)
 
 
 def _replace(name, value):

@@ -99,7 +99,7 @@ async def test_a_length_out_of_bounds_ends_the_channel() -> None:
 
 
 @pytest.mark.parametrize(
-    "forbidden", [print, io.BytesIO, TARGET.key.__class__.__mro__[1], struct.Struct]
+    "forbidden", [print, getattr, io.BytesIO, TARGET.key.__class__.__mro__[1], struct.Struct]
 )
 def test_nothing_is_made_but_messages(forbidden: Any) -> None:
     # Forge a pickle, as an attacker who controls the checker process could.
@@ -107,22 +107,4 @@ def test_nothing_is_made_but_messages(forbidden: Any) -> None:
     if forbidden is tuple:
         forged = b"crrdns.model.targets\ndataclass\n."
     with pytest.raises(pickle.UnpicklingError, match="is not allowed in a message"):
-        _Reader(io.BytesIO(forged)).load()
-
-
-class _Member:
-    """Pickles as Python 3.11.2 pickles a member of an enumeration."""
-
-    def __init__(self, owner: type, name: str) -> None:
-        self._place = owner, name
-
-    def __reduce__(self) -> tuple[object, tuple[type, str]]:
-        return getattr, self._place
-
-
-def test_members_of_enumerations_arrive_from_every_python() -> None:
-    old = pickle.dumps(_Member(Reason, Reason.TIMEOUT.name))
-    assert _Reader(io.BytesIO(old)).load() is Reason.TIMEOUT
-    forged = pickle.dumps(_Member(Report, "__init__"))
-    with pytest.raises(pickle.UnpicklingError, match="is no enumeration"):
         _Reader(io.BytesIO(forged)).load()

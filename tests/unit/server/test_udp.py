@@ -33,7 +33,6 @@ from rrdns.model.targets import Family
 from rrdns.selection.snapshot import make_snapshot
 from rrdns.server import mmsg, udp
 from rrdns.server.mmsg import DATAGRAM_OCTETS, Batch
-from rrdns.server.sockets import _IP_PKTINFO
 from rrdns.server.udp import BATCH
 from rrdns.table.compiler import compile_table
 
@@ -136,7 +135,7 @@ def test_queries_from_before_the_socket_was_prepared_are_answered(make_loop: Mak
     """A socket that systemd has opened queues datagrams without their local address."""
     skip_in_gvisor("the loopback interface's broadcast address")
     loop, port = make_loop("0.0.0.0")
-    option = socket.IPPROTO_IP, _IP_PKTINFO
+    option = socket.IPPROTO_IP, socket.IP_PKTINFO
     with client(port, "127.0.0.53") as asker, socket.socket(type=socket.SOCK_DGRAM) as shouter:
         loop.loop._socket.setsockopt(*option, 0)
         shouter.setsockopt(socket.SOL_SOCKET, socket.SO_BROADCAST, 1)

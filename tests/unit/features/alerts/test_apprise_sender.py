@@ -1,9 +1,7 @@
 """Tests which certificates the real sender process accepts, and the manual's URLs."""
 
 import asyncio
-import os
 import re
-import sys
 from contextlib import asynccontextmanager, suppress
 
 import pytest
@@ -31,13 +29,6 @@ ALERT = {
     "endsAt": "0001-01-01T00:00:00Z",
 }
 MESSAGE = {"status": "firing", "truncatedAlerts": 0, "alerts": [ALERT]}
-# From Python 3.13 on, `ssl.create_default_context` and urllib3 set these flags in this way.
-STRICT_DEFAULTS = """\
-import ssl
-def set_flags(context, *arguments, **options):
-    context.verify_flags |= ssl.VERIFY_X509_STRICT | ssl.VERIFY_X509_PARTIAL_CHAIN
-ssl.SSLContext.__init__ = set_flags
-"""
 
 
 @pytest.fixture
@@ -59,11 +50,8 @@ def authority(tmp_path, monkeypatch):
 
 
 @pytest.fixture
-def notify(tmp_path, monkeypatch):
-    """Send a notification to a URL, with the TLS defaults of Python 3.13 on an older one too."""
-    if sys.version_info < (3, 13):
-        (tmp_path / "sitecustomize.py").write_text(STRICT_DEFAULTS)
-        monkeypatch.setenv("PYTHONPATH", str(tmp_path), prepend=os.pathsep)
+def notify(tmp_path):
+    """Send a notification to a URL."""
 
     async def send(url):
         (tmp_path / "notify.urls").write_text(url)
