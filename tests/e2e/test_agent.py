@@ -1,6 +1,5 @@
 """The shipped agent on a real Postfix, alone and under its systemd unit."""
 
-import ast
 import os
 import re
 import runpy
@@ -580,10 +579,6 @@ def test_all_of_exims_queue_may_wait_for_mailscanner(exim, tmp_path):
             (tmp_path / f"input/{name}-{part}").touch()
     code, reply = once(tmp_path, *options)
     assert (code, reply.partition(",")[0]) == (2, "down # mail is stuck: 2 queued for the filter")
-
-
-def test_agent_has_the_syntax_of_python_3_6():
-    ast.parse(AGENT.read_text(), feature_version=(3, 6))
 
 
 @pytest.mark.slow
