@@ -56,7 +56,7 @@ class Presence:
     absent_since: float | None
 
     @staticmethod
-    def of(answers: Sequence[tuple[float, bool]]) -> "Presence":
+    def of(answers: Sequence[tuple[float, bool]]) -> Presence:
         """Summarize pairs of a time and whether the node was in the answer."""
         since = None
         for seconds, present in reversed(answers):

@@ -38,7 +38,7 @@ class Daemon:
     directory: Path
     port: int
     address: str = "127.0.0.1"
-    process: "subprocess.Popen[bytes] | None" = None
+    process: subprocess.Popen[bytes] | None = None
 
     @property
     def endpoint(self) -> str:

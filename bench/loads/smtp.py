@@ -25,7 +25,7 @@ class Session(NamedTuple):
 class Peer:
     """A running SMTP server; `log` is the file in which it records connections, if any."""
 
-    process: "subprocess.Popen[bytes]"
+    process: subprocess.Popen[bytes]
     log: Path | None
 
     def refuse(self) -> None:

@@ -92,7 +92,7 @@ def usage(root: int) -> Usage:
         try:
             for task in Path(f"/proc/{process.pid}/task").iterdir():
                 threads[int(task.name)] = int((task / "schedstat").read_text().split()[0])
-        except (FileNotFoundError, ProcessLookupError):
+        except FileNotFoundError, ProcessLookupError:
             continue
     return Usage(len(processes), total_seconds(processes), threads)
 
@@ -116,7 +116,7 @@ def resident_bytes(root: int) -> int:
     for process in family(root):
         try:
             pages += int(Path(f"/proc/{process.pid}/statm").read_text().split()[1])
-        except (FileNotFoundError, ProcessLookupError):
+        except FileNotFoundError, ProcessLookupError:
             continue
     return pages * os.sysconf("SC_PAGE_SIZE")
 
@@ -134,7 +134,7 @@ def peak_bytes(root: int) -> int:
 def _kilobytes(pid: int, file: str, label: str) -> int:
     try:
         lines = Path(f"/proc/{pid}/{file}").read_text().splitlines()
-    except (FileNotFoundError, ProcessLookupError):
+    except FileNotFoundError, ProcessLookupError:
         return 0
     return sum(int(line.split()[1]) for line in lines if line.startswith(label))
 
@@ -146,5 +146,5 @@ def _running() -> Iterator[Process]:
             continue
         try:
             yield parse_stat((entry / "stat").read_text(), ticks)
-        except (FileNotFoundError, ProcessLookupError):
+        except FileNotFoundError, ProcessLookupError:
             continue

@@ -13,7 +13,7 @@ def end_in_order() -> None:
         signal.signal(number, lambda *_: sys.exit(1))
 
 
-def run(words: list[str], timeout_seconds: float) -> "subprocess.CompletedProcess[str]":
+def run(words: list[str], timeout_seconds: float) -> subprocess.CompletedProcess[str]:
     """Run a program; on a timeout or interruption, send SIGTERM first so that it can clean up.
 
     Raises subprocess.TimeoutExpired.

@@ -70,7 +70,7 @@ def revision() -> str | None:
     try:
         commit = _git(source, "rev-parse", "--short", "HEAD")
         changed = _git(source, "status", "--porcelain", "--untracked-files=no")
-    except (OSError, subprocess.CalledProcessError):
+    except OSError, subprocess.CalledProcessError:
         return None
     return commit + ("+" if changed else "")
 

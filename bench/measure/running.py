@@ -102,7 +102,7 @@ def running(server: Server, program: str, job: Job, *cores: int | None) -> Itera
         end(process)
 
 
-def end(process: "subprocess.Popen[bytes]") -> None:
+def end(process: subprocess.Popen[bytes]) -> None:
     """Stop a server, and kill whatever remains of its process group."""
     process.terminate()
     try:

@@ -57,7 +57,7 @@ class Report:
     @staticmethod
     def begun(
         options: Options, servers: Iterable[Server], load_average: float, left_out: Sequence[str]
-    ) -> "Report":
+    ) -> Report:
         """Return an empty report that describes this machine and today's date."""
         memory = f"{memory_bytes() / 2**30:.0f} GiB"
         return Report(

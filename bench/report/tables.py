@@ -40,7 +40,7 @@ class Section:
     spreads: Mapping[str, Sequence[float]] = field(default_factory=dict)
     headlines: Sequence[Headline] = ()
 
-    def with_samples(self, samples: Mapping[str, Sequence[float]]) -> "Section":
+    def with_samples(self, samples: Mapping[str, Sequence[float]]) -> Section:
         """Return a copy with one more figure per list of samples: its median, with its spread."""
         medians = {name: median(values) for name, values in samples.items()}
         spreads = {name: own for name, values in samples.items() if (own := spread(values))}

@@ -55,7 +55,7 @@ def under_fire(options: Options) -> list[Section]:
     return [Section("fire", "Flood of pipelined TCP queries", lines, figures)]
 
 
-def _beside(server: Running, good: "partial[Answered]", greedy: "partial[Answered]") -> Flooded:
+def _beside(server: Running, good: partial[Answered], greedy: partial[Answered]) -> Flooded:
     """Send the ordinary queries while the flooding clients run."""
     seen: list[Answered] = []
 

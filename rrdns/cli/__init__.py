@@ -103,7 +103,7 @@ class LazyGroup(click.Group):
                 [(command, summary) for command, (_, _, summary) in SUBCOMMANDS.items()]
             )
 
-    def shell_complete(self, ctx: click.Context, incomplete: str) -> list["CompletionItem"]:
+    def shell_complete(self, ctx: click.Context, incomplete: str) -> list[CompletionItem]:
         """Complete the name of a command, without importing any."""
         from click.shell_completion import CompletionItem
 

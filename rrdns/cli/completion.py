@@ -104,6 +104,6 @@ def _config(ctx: click.Context) -> Config | None:
 
     try:
         return load(ctx.obj, tolerant=True).config
-    except (RrdnsError, OSError):
+    except RrdnsError, OSError:
         # Print no error during completion: it would appear in the middle of the line being typed.
         return None

@@ -23,7 +23,7 @@ def service_user() -> str | None:
     command = ["systemctl", "show", "--property=User", "--value", _UNIT]
     try:
         done = subprocess.run(command, capture_output=True, text=True, check=True, timeout=10)  # noqa: S603
-    except (OSError, subprocess.SubprocessError):
+    except OSError, subprocess.SubprocessError:
         return None
     # Without User=, systemd names a dynamic user after the unit.
     return done.stdout.strip() or "rrdns"

@@ -30,7 +30,7 @@ def check_spf(report: Report, config: Config, zone_keys: Mapping[Name, str]) -> 
         _check(report, ("profiles", name), _ANY_DOMAIN, _OwnZones(config, zones, profile.contents))
 
 
-def _check(report: Report, section: Path, apex: Name, zones: "_OwnZones") -> None:
+def _check(report: Report, section: Path, apex: Name, zones: _OwnZones) -> None:
     contents, _ = zones.locate(apex)
     records = SpfRecords(zones.rdatas, zones.rotating)
     for prefix in contents.rrsets if contents else ():

@@ -110,7 +110,7 @@ class DemoNode:
                 writer.write(reply.format(name=self.name).encode())
                 if verb == "QUIT":
                     break
-        except (ConnectionError, ValueError):
+        except ConnectionError, ValueError:
             # The peer has reset the connection, or sent an overlong line.
             pass
         finally:

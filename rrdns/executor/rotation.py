@@ -86,13 +86,13 @@ class Rotation:
     earlier: Counter[tuple[Name, bytes]]
 
     @classmethod
-    def none(cls) -> "Rotation":
+    def none(cls) -> Rotation:
         """Return an empty rotation, for use before the first table."""
         return cls((), {}, [], [], Counter())
 
     def followed_by(
         self, rotors: tuple[Rotor, ...], numbers: Mapping[tuple[Name, int], int], first: int
-    ) -> "Rotation":
+    ) -> Rotation:
         """Return the rotation of the next table. The rotors of new hosts begin at step `first`."""
         moved = moved_rotors(self.rotors, rotors)
         if not moved:

@@ -39,7 +39,7 @@ class Place(NamedTuple):
     port: int
 
     @classmethod
-    def of(cls, member: Member) -> "Place":
+    def of(cls, member: Member) -> Place:
         """Return the address of a host's member."""
         return cls(member.node, member.role, member.target.address, member.target.settings.port)
 

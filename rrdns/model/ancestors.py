@@ -31,7 +31,7 @@ class Ancestors:
     between: frozenset[Name]
 
     @classmethod
-    def of(cls, zones: Mapping[Name, Zone], domains: DomainMap) -> "Ancestors":
+    def of(cls, zones: Mapping[Name, Zone], domains: DomainMap) -> Ancestors:
         """Compute the ancestors from scratch, which visits every domain."""
         below: Counter[Name] = Counter()
         parents = Counter(apex[1 + apex[0] :] for apex in zones if apex != ROOT)
@@ -43,7 +43,7 @@ class Ancestors:
         between = frozenset(name for name in below if ancestors.is_between(name))
         return cls(zones, domains, ancestors.below, between)
 
-    def followed_by(self, zones: Mapping[Name, Zone], domains: DomainMap) -> "Ancestors":
+    def followed_by(self, zones: Mapping[Name, Zone], domains: DomainMap) -> Ancestors:
         """Return the ancestors for a new set of zones and domains.
 
         The update is incremental if the old and new domain maps share their blocks.

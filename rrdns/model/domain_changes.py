@@ -23,7 +23,7 @@ class Changes(NamedTuple):
     drop: Collection[Name]
 
     @classmethod
-    def between(cls, old: DomainMap, new: DomainMap) -> "Changes":
+    def between(cls, old: DomainMap, new: DomainMap) -> Changes:
         """Return the changes that turn `old` into `new`."""
         put: dict[Name, Profile] = {}
         drop: list[Name] = []

@@ -33,12 +33,12 @@ class Block:
     Record i is `records[ends[i]:ends[i + 1]]`.
     """
 
-    hashes: "array[int]"
-    ends: "array[int]"
+    hashes: array[int]
+    ends: array[int]
     records: bytes
 
     @classmethod
-    def of(cls, records: Mapping[int, bytes]) -> "Block":
+    def of(cls, records: Mapping[int, bytes]) -> Block:
         """Return a block of records by the hashes of their names."""
         hashes, ends, end = sorted(records), array("I", [0]), 0
         for hashed in hashes:
@@ -70,7 +70,7 @@ class Presignatures:
         self._count = count
 
     @classmethod
-    def of(cls, records: Iterable[bytes], count: int) -> "Presignatures":
+    def of(cls, records: Iterable[bytes], count: int) -> Presignatures:
         """Build the map from about `count` records, each a name followed by its presignature."""
         number = 1 << (count // _FEW).bit_length()
         found: list[dict[int, bytes]] = [{} for _ in range(number)]
@@ -99,7 +99,7 @@ class Presignatures:
             return None
         return block.records[start + len(name) : block.ends[index + 1]]
 
-    def changed(self, put: Mapping[Name, bytes], drop: Collection[Name] = ()) -> "Presignatures":
+    def changed(self, put: Mapping[Name, bytes], drop: Collection[Name] = ()) -> Presignatures:
         """Return a copy with the entries of `put` added and the names of `drop` removed.
 
         Unchanged blocks are shared with the original.

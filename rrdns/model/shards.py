@@ -36,7 +36,7 @@ class Shards(Mapping[Name, Value]):
         self._count = count
 
     @classmethod
-    def of(cls, values: Mapping[Name, Value]) -> "Shards[Value]":
+    def of(cls, values: Mapping[Name, Value]) -> Shards[Value]:
         """Return a mapping with these values."""
         mask = (1 << (len(values) // _NAMES_PER_SHARD).bit_length()) - 1
         parts: tuple[dict[Name, Value], ...] = tuple({} for _ in range(mask + 1))
@@ -57,7 +57,7 @@ class Shards(Mapping[Name, Value]):
     def __getitem__(self, name: Name) -> Value:
         return self.parts[hash(name) & self.mask][name]
 
-    def changed(self, put: Mapping[Name, Value], drop: Collection[Name] = ()) -> "Shards[Value]":
+    def changed(self, put: Mapping[Name, Value], drop: Collection[Name] = ()) -> Shards[Value]:
         """Return this mapping with the values of `put`, and without the names of `drop`."""
         if not put and not drop:
             return self

@@ -50,7 +50,7 @@ class ZoneMap(Mapping[Name, Zone]):
         put: Mapping[Name, Zone],
         drop: Collection[Name] = (),
         keep_unpacked: Collection[Name | str] = (),
-    ) -> "ZoneMap":
+    ) -> ZoneMap:
         """Return a map with the zones of `put`, and without those of `drop`.
 
         Hosted zones are packed into bytes, except those in `keep_unpacked`: signed zones stay
@@ -66,7 +66,7 @@ class ZoneMap(Mapping[Name, Zone]):
 
     def with_packed(
         self, packed: Mapping[Name, bytes], drop: Collection[Name], own: Mapping[Name, Zone]
-    ) -> "ZoneMap":
+    ) -> ZoneMap:
         """Return a copy with the zones of `packed` and `own`, and without those of `drop`."""
         gone = {apex for apex in chain(drop, packed) if apex in self.own and apex not in own}
         removed_packed = [apex for apex in chain(drop, own) if apex in self.packed]

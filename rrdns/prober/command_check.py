@@ -50,7 +50,7 @@ class CommandResult:
 
 
 async def check_command(
-    target: Target, runner: "CommandRunner", transcript: Transcript | None = None
+    target: Target, runner: CommandRunner, transcript: Transcript | None = None
 ) -> ProbeResult:
     """Run the monitoring plugin for a target."""
     settings = target.settings.command

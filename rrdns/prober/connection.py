@@ -138,7 +138,7 @@ class Link:
         self._computing = future = self._loop.run_in_executor(None, work)
         future.add_done_callback(partial(self._computed, then))
 
-    def _computed(self, then: Callable[[T], None], future: "asyncio.Future[T]") -> None:
+    def _computed(self, then: Callable[[T], None], future: asyncio.Future[T]) -> None:
         self._computing = None
         if not self._ended.done():
             self._guard(lambda _: then(future.result()))
@@ -194,7 +194,7 @@ class Link:
     def _readable(self, sock: socket.socket) -> None:
         try:
             data = sock.recv(_READ_BYTES)
-        except (BlockingIOError, InterruptedError):
+        except BlockingIOError, InterruptedError:
             return
         self._on_data(data)
 
@@ -225,7 +225,7 @@ class Link:
 def _send(sock: socket.socket, data: bytes) -> int:
     try:
         return sock.send(data)
-    except (BlockingIOError, InterruptedError):
+    except BlockingIOError, InterruptedError:
         return 0
 
 

@@ -15,7 +15,7 @@ def owned_by_root(directory: Path, user: str | None = None) -> str | None:
     try:
         status = directory.stat()
         account = pwd.getpwuid(os.geteuid()) if user is None else pwd.getpwnam(user)
-    except (OSError, KeyError):
+    except OSError, KeyError:
         return None
     if status.st_uid != 0 or status.st_mode & (stat.S_IWGRP | stat.S_IWOTH) or account.pw_uid == 0:
         return None

@@ -171,6 +171,6 @@ class TimeoutRunner:
             self._pieces = None
 
 
-def _work_off(pieces: "queue.SimpleQueue[Callable[[], None] | None]") -> None:
+def _work_off(pieces: queue.SimpleQueue[Callable[[], None] | None]) -> None:
     while (piece := pieces.get()) is not None:
         piece()

@@ -150,7 +150,7 @@ class Misses:
         return later
 
     def _update(
-        self, response: "Answer", query: Query, asker: Asker, send: Callable[[bytes], None]
+        self, response: Answer, query: Query, asker: Asker, send: Callable[[bytes], None]
     ) -> None:
         from rrdns.features.secondaries.requests import updated
 
@@ -196,7 +196,7 @@ class Misses:
             self._rest = chain((second,), messages)
         return first
 
-    def _messages(self, response: "Answer", client: bytes) -> Iterator[bytes]:
+    def _messages(self, response: Answer, client: bytes) -> Iterator[bytes]:
         """Yield an answer's messages, with TSIG if the query had it; then record the outcome."""
         report, ended = response.report, False
         try:
@@ -210,7 +210,7 @@ class Misses:
             if report is not None:
                 self._note(report if ended else replace(report, result="cut"), client)
 
-    def _note(self, report: "Report", client: bytes) -> None:
+    def _note(self, report: Report, client: bytes) -> None:
         self.transferred[report.kind, report.result] += 1
         if report.result != "ok":
             self._refusals.log(report, client)
@@ -226,7 +226,7 @@ class Misses:
             _log.exception("event=answer_failed: please report it packet=%s", packet.hex())
 
 
-def _on_demand_signer(table: Table) -> "OnDemandSigner":
+def _on_demand_signer(table: Table) -> OnDemandSigner:
     from rrdns.features.dnssec.on_demand_signing import OnDemandSigner
 
     return OnDemandSigner(table)

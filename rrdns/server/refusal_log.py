@@ -40,7 +40,7 @@ class Refusals:
         self._began_at = float("-inf")
         self._count = 0
 
-    def log(self, report: "Report", client: bytes) -> None:
+    def log(self, report: Report, client: bytes) -> None:
         """Log why a client's transfer failed, unless the rate limit has been reached."""
         if self._may_log():
             key = "none" if report.key is None else to_text(report.key.name)

@@ -147,7 +147,7 @@ class Answers(Component):
         # TCP goes last: waking its thread may block this one, which would delay the UDP loops.
         self._loop_thread.call(self._tcp.publish, self._table)
 
-    def set_transfer_listener(self, listener: Callable[["Report", bytes], None]) -> None:
+    def set_transfer_listener(self, listener: Callable[[Report, bytes], None]) -> None:
         """Register a callback that gets each zone transfer's report and packed client address."""
         self._tcp.misses.on_transfer = listener
 
@@ -162,7 +162,7 @@ class Answers(Component):
             loop.misses.on_notify = listener
 
     def set_update_listener(
-        self, listener: Callable[["Update", Callable[[int], None]], None]
+        self, listener: Callable[[Update, Callable[[int], None]], None]
     ) -> None:
         """Register a callback for DNS UPDATE messages; it is called from other threads.
 

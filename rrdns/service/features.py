@@ -48,7 +48,7 @@ class Context:
     checking: NodeChecks
     resets: NodeResets
     answers: Answers
-    features: "RunningFeatures"
+    features: RunningFeatures
     view: Callable[[], View]
     resumed: Mapping[str, Any]
 

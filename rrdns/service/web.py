@@ -61,7 +61,7 @@ class Listener:
         self,
         what: str,
         bind: Callable[[], socket.socket],
-        serve: Callable[[socket.socket], Awaitable["Connections"]],
+        serve: Callable[[socket.socket], Awaitable[Connections]],
         run_there: Callable[[Coroutine[Any, Any, Any]], Awaitable[Any]] = _run_here,
     ) -> None:
         self.socket: socket.socket | None = None
@@ -90,7 +90,7 @@ class Listener:
                 _log.info("event=listening what=%s: it is served now", self._what)
         self._connections = await self._run_there(self._load(self.socket))
 
-    async def _load(self, sock: socket.socket) -> "Connections":
+    async def _load(self, sock: socket.socket) -> Connections:
         await _client(sock)
         self._for_loading.let_go()
         while True:
@@ -124,7 +124,7 @@ class Listener:
             self.socket.close()
 
 
-async def _end(task: "asyncio.Task[None]") -> None:
+async def _end(task: asyncio.Task[None]) -> None:
     task.cancel()
     await asyncio.wait({task})
 
@@ -151,7 +151,7 @@ def _import_application() -> None:
 class Pages(Component):
     """Serves the read-only pages on `server.http`."""
 
-    def __init__(self, publisher: Publisher, backend: "Backend") -> None:
+    def __init__(self, publisher: Publisher, backend: Backend) -> None:
         self._publisher = publisher
         self._backend = backend
         # A change of `server.http` needs a restart, also while binding is retried.
@@ -193,7 +193,7 @@ class Pages(Component):
         assert self._endpoint is not None  # noqa: S101 - checked by `start`
         return bind_tcp(self._endpoint)
 
-    async def _serve(self, sock: socket.socket) -> "Connections":
+    async def _serve(self, sock: socket.socket) -> Connections:
         await run_in_thread(_import_application)
         from rrdns.service.web_backend import PageBackend
         from rrdns.web.app import make_app
@@ -227,7 +227,7 @@ def _names_of(config: Config) -> Iterator[str]:
 class ControlSocket(Component):
     """Serves the pages and all commands on the Unix socket `server.control`."""
 
-    def __init__(self, publisher: Publisher, backend: "Control") -> None:
+    def __init__(self, publisher: Publisher, backend: Control) -> None:
         self._publisher = publisher
         self._backend = backend
 
@@ -239,7 +239,7 @@ class ControlSocket(Component):
         server = self._publisher.config.server
         return bind_unix(Path(server.control), server.control_group)
 
-    async def _serve(self, sock: socket.socket) -> "Connections":
+    async def _serve(self, sock: socket.socket) -> Connections:
         await run_in_thread(_import_application)
         from rrdns.web.app import make_app
         from rrdns.web.connections import serve

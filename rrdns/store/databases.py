@@ -17,7 +17,7 @@ _BUSY_SECONDS = 5.0
 
 
 @contextmanager
-def reading(path: Path) -> Iterator[tuple["sqlite3.Connection", int]]:
+def reading(path: Path) -> Iterator[tuple[sqlite3.Connection, int]]:
     """Open an existing database, and yield it with its format version.
 
     The file has to be writable, because SQLite rolls back a transaction that a crash interrupted.
@@ -32,7 +32,7 @@ def reading(path: Path) -> Iterator[tuple["sqlite3.Connection", int]]:
 
 
 @contextmanager
-def transaction(path: Path, tables: Sequence[str], version: int) -> Iterator["sqlite3.Connection"]:
+def transaction(path: Path, tables: Sequence[str], version: int) -> Iterator[sqlite3.Connection]:
     """Open a write transaction; a missing database is created. Raises OSError."""
     import sqlite3
 

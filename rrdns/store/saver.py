@@ -97,7 +97,7 @@ class Saver(Generic[T]):
             return f"{self.path} was not written within {seconds:g} s"
         return None if error_text is None else f"{self.path}: {error_text}"
 
-    async def _finish(self, task: "asyncio.Task[None]") -> None:
+    async def _finish(self, task: asyncio.Task[None]) -> None:
         task.cancel()
         if self._is_dirty or self._regular_seconds is not None:
             await self._save()
@@ -167,7 +167,7 @@ class BackgroundSaver(Saver[Callable[[], None] | None]):
         self._settled = settled
         self._current_write: asyncio.Task[None] | None = None
 
-    async def _finish(self, task: "asyncio.Task[None]") -> None:
+    async def _finish(self, task: asyncio.Task[None]) -> None:
         task.cancel()
         if self._current_write is not None:
             await asyncio.wait({self._current_write})

@@ -84,7 +84,7 @@ class Entry:
     bodies: tuple[bytes, ...] = ()
     rotor: int = -1
     template: Template | None = None
-    presigned: "PresignedAnswer | None" = None
+    presigned: PresignedAnswer | None = None
     answer_counts: tuple[int, ...] = ()
 
     def head_of(self, head: int, variant: int) -> bytes:
@@ -109,9 +109,9 @@ class Denial:
     """
 
     order: tuple[bytes, ...]
-    nodes: Mapping[tuple[int, Prefix], "Node"]
+    nodes: Mapping[tuple[int, Prefix], Node]
 
-    def find(self, prefix: Prefix, encloser: Prefix) -> "Node | None":
+    def find(self, prefix: Prefix, encloser: Prefix) -> Node | None:
         """Return the signed answers for a nonexistent name, or None if none are precompiled."""
         return self.nodes.get((bisect_right(self.order, sort_key(prefix)) - 1, encloser))
 
@@ -129,9 +129,9 @@ class Branch:
     """
 
     prefixes: Set[Prefix]
-    nodes: Mapping[Prefix, "Node"]
+    nodes: Mapping[Prefix, Node]
     cuts: frozenset[Prefix]
-    wildcards: Mapping[Prefix, "Node | None"]
+    wildcards: Mapping[Prefix, Node | None]
     nxdomain: Entry | None
     denial: Denial | None = None
 
@@ -152,7 +152,7 @@ class Node:
     nodata: Entry | None
     branch: Branch | None = None
     is_above: bool = False
-    signed: "Node | None" = None
+    signed: Node | None = None
 
 
 # The node of a name for which every query goes to the responder.

@@ -52,7 +52,7 @@ class _Pages:
         self._kept = kept
 
     @cached_property
-    def _exposition(self) -> "Exposition":
+    def _exposition(self) -> Exposition:
         # Imported late, so that prometheus_client is loaded only if metrics are requested.
         from rrdns.web.exposition import Exposition
 

@@ -37,7 +37,7 @@ class Cause(NamedTuple):
     text: str
     past: Past | None = None
 
-    def followed_by(self, words: str) -> "Cause":
+    def followed_by(self, words: str) -> Cause:
         """Return the cause with more words, which go before the advice."""
         return self._replace(text=f"{self.text}{words}")
 

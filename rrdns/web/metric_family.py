@@ -43,7 +43,7 @@ class Family:
     labels: tuple[str, ...]
     rows: Callable[[Scrape], Rows]
 
-    def metric(self, rows: Rows) -> "Metric":
+    def metric(self, rows: Rows) -> Metric:
         """Return this family as a prometheus_client metric with the given samples."""
         from prometheus_client.core import Metric
 

@@ -19,7 +19,7 @@ def read_override(pattern: str, body: bytes) -> OverrideRequest:
     """Return the override in a request's body; raises ValueError with a message for operators."""
     try:
         fields = json.loads(body)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         raise ValueError("the body is not JSON") from None
     if not isinstance(fields, dict):
         raise ValueError('the body must be an object such as {"state": "down", "for": "2h"}')

@@ -163,7 +163,7 @@ def _is_answered(path: Path) -> bool:
         sock.setblocking(False)
         try:
             sock.connect(str(path))
-        except (ConnectionRefusedError, FileNotFoundError):
+        except ConnectionRefusedError, FileNotFoundError:
             return False
         except BlockingIOError:  # the socket's backlog is full, so a server is listening
             return True

@@ -45,6 +45,6 @@ def plain_rdata(rrtype: int, text: str, origin: Name) -> bytes | None:
         if rrtype == SOA:
             numbers = (int(number).to_bytes(4, "big") for number in rest[1:])
             return wire + as_written(rest[0], origin) + b"".join(numbers)
-    except (OverflowError, ValueError):
+    except OverflowError, ValueError:
         return None
     return wire

@@ -16,7 +16,7 @@ def parse_zone_file(
     file: str,
     origin: Name,
     default_ttl_seconds: int,
-) -> tuple[list["FileRRset"], list[Problem]]:
+) -> tuple[list[FileRRset], list[Problem]]:
     """Return the RRsets that a file adds to the zone `origin`, and all problems.
 
     All `problems` from `read_zone` become errors, even warnings; its `remarks` stay warnings.
@@ -43,7 +43,7 @@ def parse_zone_file(
     return inside, sorted(problems, key=lambda problem: (problem.file != file, problem.line))
 
 
-def _missing_final_dot(rrsets: list["FileRRset"], origin: Name) -> list[Problem]:
+def _missing_final_dot(rrsets: list[FileRRset], origin: Name) -> list[Problem]:
     """Report one name that ends in the zone's name twice; it is a warning if it misdirects mail."""
     if origin == names.ROOT:
         return []

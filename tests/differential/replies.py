@@ -139,7 +139,7 @@ class Client:
         self._udp.connect(self._place)
         self._tcp = socket.create_connection(self._place, _DEADLINE_SECONDS)
 
-    def __enter__(self) -> "Client":
+    def __enter__(self) -> Client:
         return self
 
     def __exit__(

@@ -129,7 +129,7 @@ def _wait_for(port: int, apex: str, running: Background) -> None:
         query = dns.message.make_query(apex, "SOA")
         try:
             reply = dns.query.tcp(query, ADDRESS, timeout=3, port=port)
-        except (OSError, EOFError, dns.exception.DNSException):
+        except OSError, EOFError, dns.exception.DNSException:
             return False
         return reply.rcode() == dns.rcode.NOERROR and bool(reply.answer)
 

@@ -111,7 +111,7 @@ def _throw_tcp(port: int, packets: Iterator[bytes]) -> None:
                     thrower.shutdown(socket.SHUT_WR)
                     while thrower.recv(65536):
                         pass
-                except (ConnectionResetError, BrokenPipeError):
+                except ConnectionResetError, BrokenPipeError:
                     pass
             batch.clear()
 

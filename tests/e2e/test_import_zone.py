@@ -115,7 +115,7 @@ zone:
     def answers() -> bool:
         try:
             return _ask("example.com", "SOA", theirs)[0] == dns.rcode.NOERROR
-        except (OSError, EOFError):
+        except OSError, EOFError:
             return False
 
     command = [nsd, "-d", "-c", str(tmp_path / "nsd.conf")]

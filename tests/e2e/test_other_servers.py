@@ -30,7 +30,7 @@ class Pair:
         )
         path.write_text(f"{text}other_servers: {json.dumps(self.places)}\n")
 
-    def run(self, number: int, *words: str) -> "subprocess.CompletedProcess[str]":
+    def run(self, number: int, *words: str) -> subprocess.CompletedProcess[str]:
         return rrdns("-c", str(self.paths[number]), *words)
 
     def differences(self, number: int, code: int) -> list[tuple[str, str, str]]:

@@ -56,7 +56,7 @@ def test_a_kill_in_the_middle_of_a_write_loses_nothing_that_was_acknowledged(
         while not killed.is_set():
             try:
                 control.put("node*", "down", reason=f"{acknowledged + 1}")
-            except (OSError, HTTPException, ValueError):
+            except OSError, HTTPException, ValueError:
                 break
             acknowledged += 1
 

@@ -68,7 +68,7 @@ def test_a_server_started_as_root_gives_up_all_of_it(directory: Path) -> None:
         for task in Path(f"/proc/{server.process.pid}/task").iterdir():
             try:
                 text = (task / "status").read_text()
-            except (FileNotFoundError, ProcessLookupError):
+            except FileNotFoundError, ProcessLookupError:
                 # The thread has exited in the meantime.
                 continue
             assert f"Uid:\t{wanted.pw_uid}\t" in text

@@ -97,7 +97,7 @@ class File:
 class Server:
     """A simulated rrdns server; after a crash it restarts from the serials that it last saved."""
 
-    def __init__(self, world: "World") -> None:
+    def __init__(self, world: World) -> None:
         self.world = world
         self.file = File()
         self.start()

@@ -131,7 +131,7 @@ def stamp(path: str | os.PathLike[str]) -> Stamp | None:
     """Return the change-detection metadata of a file or glob; None if the file is not found."""
     try:
         status = os.stat(path)  # noqa: PTH116 - faster than Path, for very many files
-    except (OSError, ValueError):
+    except OSError, ValueError:
         pattern = os.fspath(path)
         if not glob.has_magic(pattern):
             return None
@@ -187,7 +187,7 @@ def find(pattern: str) -> list[str]:
     try:
         with os.scandir(directory or os.curdir) as entries:
             files = [entry.name for entry in entries if not entry.is_dir()]
-    except (FileNotFoundError, NotADirectoryError):
+    except FileNotFoundError, NotADirectoryError:
         return []
     is_hidden = last.startswith(".")
     matches = (name for name in fnmatch.filter(files, last) if name.startswith(".") is is_hidden)
@@ -246,7 +246,7 @@ def _read_small(path: str) -> tuple[Stamp | None, SourceFile | None]:
     """Return a file's metadata and its content or read error; a large file is not read."""
     try:
         descriptor = os.open(path, os.O_RDONLY | os.O_CLOEXEC)
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return stamp(path), read_file(path)
     at = None
     try:

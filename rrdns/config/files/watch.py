@@ -56,7 +56,7 @@ class WatchPaths(NamedTuple):
     patterns: tuple[str, ...]
 
     @classmethod
-    def of(cls, files: Stamps) -> "WatchPaths":
+    def of(cls, files: Stamps) -> WatchPaths:
         """Find the directories of these files, following symlinks; accesses the disk."""
         parents = frozenset(os.path.dirname(name) for name in files)  # noqa: PTH120
         links = {os.path.realpath(name) for name in files if os.path.islink(name)}  # noqa: PTH114
@@ -97,7 +97,7 @@ def _directories(paths: Iterable[Path]) -> Iterator[tuple[str, tuple[int, int]]]
             # watchfiles accepts only UTF-8 names. Polling finds the changes in other directories.
             path.encode()
             status = os.stat(path)  # noqa: PTH116
-        except (OSError, UnicodeEncodeError):
+        except OSError, UnicodeEncodeError:
             continue
         if stat.S_ISDIR(status.st_mode):
             yield path, (status.st_dev, status.st_ino)

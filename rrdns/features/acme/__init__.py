@@ -12,4 +12,4 @@ from rrdns.features import Handle
 if TYPE_CHECKING:
     from rrdns.features.acme.service import AcmeTexts
 
-COMPONENT: "Handle[AcmeTexts]" = Handle("acme")
+COMPONENT: Handle[AcmeTexts] = Handle("acme")

@@ -238,7 +238,7 @@ async def _resolve(name: Name) -> list[str]:
             results = await asyncio.get_running_loop().getaddrinfo(
                 to_text(name), None, type=socket.SOCK_DGRAM
             )
-    except (OSError, UnicodeError):
+    except OSError, UnicodeError:
         return []
     return [str(address[0]) for *_, address in results]
 

@@ -33,7 +33,7 @@ _MAX_TEXTS = 100
 _REPLY_SECONDS = 1.2
 
 
-def create(context: Context) -> "AcmeTexts":
+def create(context: Context) -> AcmeTexts:
     """Return the feature's component, which gets dynamic updates and adds its records to zones."""
     texts = AcmeTexts(context.publisher, context.features.create(SECONDARIES))
     context.answers.set_update_listener(texts.take)

@@ -12,4 +12,4 @@ from rrdns.features import Handle
 if TYPE_CHECKING:
     from rrdns.features.alerts.service import Alerts
 
-COMPONENT: "Handle[Alerts]" = Handle("alerts")
+COMPONENT: Handle[Alerts] = Handle("alerts")

@@ -59,7 +59,7 @@ class EvaluationInput(NamedTuple):
 
     now: float
     samples: Samples
-    history: "History"
+    history: History
 
     def vector(self, selector: Selector) -> Vector:
         """Return the current samples that match a PromQL selector."""

@@ -49,7 +49,7 @@ _RETURN_SECONDS = 20.0
 Message = dict[str, Any]
 
 
-def create(context: Context) -> "Alerts":
+def create(context: Context) -> Alerts:
     """Create the component that evaluates alerts and sends notifications."""
 
     def share(alerts: frozenset[str]) -> None:

@@ -11,4 +11,4 @@ from rrdns.features import Handle
 if TYPE_CHECKING:
     from rrdns.features.audit.service import Audits
 
-COMPONENT: "Handle[Audits]" = Handle("audit")
+COMPONENT: Handle[Audits] = Handle("audit")

@@ -80,7 +80,7 @@ def _reason(error: Exception) -> str:
     return getattr(cause, "strerror", None) or type(cause).__name__
 
 
-async def _text(stream: "aiohttp.StreamReader") -> str | None:
+async def _text(stream: aiohttp.StreamReader) -> str | None:
     """Return the response body, or None if it exceeds the size limit of a policy."""
     content = b""
     async for piece in stream.iter_any():
@@ -108,7 +108,7 @@ def parse_policy(text: str) -> StsPolicy | None:
     return StsPolicy(mode, patterns) if is_valid else None
 
 
-def _resolver(dns_client: DnsClient) -> "aiohttp.abc.AbstractResolver":
+def _resolver(dns_client: DnsClient) -> aiohttp.abc.AbstractResolver:
     """Return an aiohttp resolver that uses the audit's DNS resolver, not the system's."""
     from aiohttp.abc import AbstractResolver, ResolveResult
 

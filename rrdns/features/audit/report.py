@@ -71,7 +71,7 @@ class Report:
     counts: Mapping[str, int]
     entries: Sequence[Document]
 
-    def with_all_counts(self) -> "Report":
+    def with_all_counts(self) -> Report:
         """Return the report, with each code that `counts` lacks counted from the entries."""
         counts = {**summary(self.entries), **self.counts}
         return replace(self, counts={code: counts[code] for code in RANKS if code in counts})

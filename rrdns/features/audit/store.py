@@ -16,11 +16,11 @@ class AuditFile:
     def __init__(self, directory: Path) -> None:
         self.path = directory / "audit.json"
 
-    def save(self, report: "Report") -> None:
+    def save(self, report: Report) -> None:
         """Replace audit.json with the given report. Raises OSError."""
         write_json(self.path, asdict(report))
 
-    def load(self) -> "Report | None":
+    def load(self) -> Report | None:
         """Return the last audit, None if there is none or the file is broken."""
         from rrdns.features.audit.report import Report
 

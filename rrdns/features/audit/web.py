@@ -29,7 +29,7 @@ class Audit(NamedTuple):
     """
 
     wanted: bool = False
-    report: "Report | None" = None
+    report: Report | None = None
     done: int | None = None
 
 
@@ -117,7 +117,7 @@ def _entries(entries: Sequence[Document]) -> Iterator[str]:
     return html_table(("domain", "what to tell the customer", "found in DNS"), rows, "findings")
 
 
-def metrics(report: "Report | None" = None) -> tuple[FeatureMetric, ...]:
+def metrics(report: Report | None = None) -> tuple[FeatureMetric, ...]:
     """Return the metrics of the last complete audit."""
     counts, completed = [], []
     if report is not None:

@@ -13,4 +13,4 @@ from rrdns.features import Handle
 if TYPE_CHECKING:
     from rrdns.features.cluster.service import ClusterMember
 
-COMPONENT: "Handle[ClusterMember]" = Handle("cluster")
+COMPONENT: Handle[ClusterMember] = Handle("cluster")

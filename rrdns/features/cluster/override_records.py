@@ -36,15 +36,15 @@ class Record:
     age_seconds: float = 0.0
     left_seconds: float | None = None
 
-    def is_same(self, other: "Record | None") -> bool:
+    def is_same(self, other: Record | None) -> bool:
         """Return whether two records describe the same override, ignoring age and time left."""
         return other is not None and self.is_same_order(other) and self.state is other.state
 
-    def is_same_order(self, other: "Record | None") -> bool:
+    def is_same_order(self, other: Record | None) -> bool:
         """Return whether two records go back to the same command; one may be its expiry."""
         return other is not None and (self.stamp, self.member) == (other.stamp, other.member)
 
-    def expired(self) -> "Record":
+    def expired(self) -> Record:
         """Return the record that ends this override, and no later one."""
         return Record(None, self.stamp, self.member)
 
@@ -165,7 +165,7 @@ def decode(value: bytes) -> Record | None:
         age = max(_seconds(fields["age"]), 0.0)
         member = str(fields["member"])
         return Record(state, _seconds(fields["stamp"]), member, fields["reason"], age, left)
-    except (ValueError, KeyError, TypeError, RecursionError):
+    except ValueError, KeyError, TypeError, RecursionError:
         return None
 
 

@@ -39,7 +39,7 @@ class Pool:
         self.damped: dict[str, frozenset[TargetKey]] = {}
         self.left: dict[str, float] = {}
 
-    def emptied(self) -> "Pool":
+    def emptied(self) -> Pool:
         """Return an empty pool to be refilled from etcd.
 
         Each current member is marked as having left until its key is read again.

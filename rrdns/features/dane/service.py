@@ -17,7 +17,7 @@ from rrdns.store.saver import Saver
 from rrdns.web.feature_status import FeatureStatus
 
 
-def create(context: Context) -> "TlsaAges":
+def create(context: Context) -> TlsaAges:
     """Create the component that tracks the publication times of TLSA records."""
     return TlsaAges(context.publisher, context.state_directory, context.checking.checks)
 

@@ -67,7 +67,7 @@ class ObservedZone(NamedTuple):
 
     parent: Parent
     servers: tuple[Server, ...] = ()
-    without_address: Mapping[Name, "Resolution"] = MappingProxyType({})
+    without_address: Mapping[Name, Resolution] = MappingProxyType({})
     aliases: tuple[Name, ...] = ()
 
 

@@ -13,4 +13,4 @@ from rrdns.features import Handle
 if TYPE_CHECKING:
     from rrdns.features.dnssec.component import Dnssec
 
-COMPONENT: "Handle[Dnssec]" = Handle("dnssec")
+COMPONENT: Handle[Dnssec] = Handle("dnssec")

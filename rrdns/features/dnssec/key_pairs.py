@@ -95,7 +95,7 @@ def _written_by_gnutls(data: bytes) -> bytes | None:
         size, rest = _EC_KEY.findall(b64decode(body))[0]
         number = int.from_bytes(rest[: size[0]], "big")
         public = public_key_bytes(ec.derive_private_key(number, ec.SECP256R1()))
-    except (IndexError, ValueError):
+    except IndexError, ValueError:
         return None
     # Verify the extracted private key against the public key, which the file also contains.
     return number.to_bytes(PRIVATE_BYTES, "big") if public in rest else None

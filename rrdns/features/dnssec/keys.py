@@ -75,7 +75,7 @@ class Key:
         return {each.name: getattr(self, each.name) for each in fields(self)}
 
     @cached_property
-    def pair(self) -> "Pair":
+    def pair(self) -> Pair:
         """The private key as an object of the `cryptography` library."""
         from rrdns.features.dnssec.key_pairs import open_pair
 

@@ -74,7 +74,7 @@ class Signer(Protocol):
         """
         ...
 
-    def series(self, rrsets: Sequence[tuple[Prefix, RRset]]) -> "Series":
+    def series(self, rrsets: Sequence[tuple[Prefix, RRset]]) -> Series:
         """Return a `Series` that signs these RRsets for many domains.
 
         Each RRset is in canonical form and comes with its owner relative to the apex. In RDATA,

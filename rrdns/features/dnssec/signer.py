@@ -74,7 +74,7 @@ class KeyRing:
     of_rest: tuple[Key, ...]
 
     @classmethod
-    def of(cls, keys: Sequence[Key], now: int) -> "KeyRing":
+    def of(cls, keys: Sequence[Key], now: int) -> KeyRing:
         """Group a zone's active keys by role (KSK, ZSK, or both: CSK)."""
         active = tuple(key for key in keys if key.is_active(now))
         entry_points = tuple(key for key in active if key.is_entry_point)
@@ -167,7 +167,7 @@ class Signer:
                 self.asked.setdefault(apex, None)
         return signatures
 
-    def series(self, rrsets: Sequence[tuple[Prefix, RRset]]) -> "Series":
+    def series(self, rrsets: Sequence[tuple[Prefix, RRset]]) -> Series:
         """Return a `Series` that signs these RRsets for many domains."""
         return Series(self, rrsets)
 
@@ -235,7 +235,7 @@ class _Draft:
     parts: tuple[bytes, ...]
 
     @classmethod
-    def of(cls, key: Key, owner: Prefix, rrset: RRset, apex: Name, size_bytes: int) -> "_Draft":
+    def of(cls, key: Key, owner: Prefix, rrset: RRset, apex: Name, size_bytes: int) -> _Draft:
         """Return the template for a canonical RRset and its owner, relative to the apex.
 
         In the RDATA, `apex` is a placeholder for any apex of `size_bytes` bytes.

@@ -101,7 +101,7 @@ class SqlFetcher(Fetcher):
         self.refresh_seconds = query.refresh
         self._query = query
 
-    def _url(self) -> "URL":
+    def _url(self) -> URL:
         return read_address(self._query.url, self._query.password_file)
 
     async def fetch(self) -> Texts | None:
@@ -124,7 +124,7 @@ class SqlFetcher(Fetcher):
             raise FetchError(FailureReason.INVALID, "the database changed while it was read")
         return texts
 
-    def _fetch_from(self, url: "URL") -> Texts:
+    def _fetch_from(self, url: URL) -> Texts:
         with connected(url, _QUERY_SECONDS) as connection:
             return self._rows(connection, self._query.query)
 
@@ -133,7 +133,7 @@ class SqlFetcher(Fetcher):
         try:
             async with asyncio.timeout(2 * CONNECT_SECONDS):
                 return await run_in_thread(self._fetch_some, names)
-        except (FetchError, TimeoutError):
+        except FetchError, TimeoutError:
             return None
 
     def _fetch_some(self, names: Sequence[str]) -> Texts | None:
@@ -144,7 +144,7 @@ class SqlFetcher(Fetcher):
         lines = {line for text in texts.values() for line in text.decode().splitlines()}
         return texts if lines.issuperset(names) else None
 
-    def _rows(self, connection: "Connection", query: str, some: Sequence[str] = ()) -> Texts:
+    def _rows(self, connection: Connection, query: str, some: Sequence[str] = ()) -> Texts:
         # The operator's query is sent unchanged: percent signs do not mark parameters.
         connection = connection.execution_options(no_parameters=not some, stream_results=True)
         result = connection.exec_driver_sql(query, (list(some),) if some else None)

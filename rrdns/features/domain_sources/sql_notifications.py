@@ -18,7 +18,7 @@ _HEARD_SECONDS = 10.0
 _MESSAGES = 100
 
 
-async def listen(url: "URL", channel: str, on_change: OnChange) -> None:
+async def listen(url: URL, channel: str, on_change: OnChange) -> None:
     """Call `on_change` for each NOTIFY on a channel, until cancelled; raises FetchError.
 
     The payload may be a JSON list of the changed names.
@@ -58,7 +58,7 @@ async def listen(url: "URL", channel: str, on_change: OnChange) -> None:
         raise FetchError(FailureReason.UNREACHABLE, reason(error, url)) from None
 
 
-async def _check_that_it_hears(connection: "AsyncConnection[Any]", wanted: str) -> None:
+async def _check_that_it_hears(connection: AsyncConnection[Any], wanted: str) -> None:
     """Send a test NOTIFY from a second connection; raise FetchError if it does not arrive.
 
     A pooler in transaction mode accepts LISTEN but silently drops the notifications.
@@ -86,7 +86,7 @@ def names_of(message: str) -> list[str]:
     """Return the names in a NOTIFY payload; empty unless it is a JSON list of strings."""
     try:
         payload = json.loads(message)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return []
     names = [name for name in payload if name is not None] if isinstance(payload, list) else []
     return names if all(isinstance(name, str) for name in names) else []

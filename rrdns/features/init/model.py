@@ -14,7 +14,7 @@ class Record(NamedTuple):
     value: str
 
     @classmethod
-    def of_address(cls, name: str, address: str) -> "Record":
+    def of_address(cls, name: str, address: str) -> Record:
         """Return the A or AAAA record for an address."""
         return cls(name, "AAAA" if ":" in address else "A", address)
 

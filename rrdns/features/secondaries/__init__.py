@@ -12,4 +12,4 @@ from rrdns.features import Handle
 if TYPE_CHECKING:
     from rrdns.features.secondaries.service import Secondaries
 
-COMPONENT: "Handle[Secondaries]" = Handle("secondaries")
+COMPONENT: Handle[Secondaries] = Handle("secondaries")

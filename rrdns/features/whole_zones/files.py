@@ -228,7 +228,7 @@ def _known_file(path: str, at: Stamp | None, data: bytes) -> KnownFile:
     return KnownFile(_digest(data).digest(), ((path, at),))
 
 
-def _digest(data: bytes) -> "hashlib.blake2b":
+def _digest(data: bytes) -> hashlib.blake2b:
     return hashlib.blake2b(data, digest_size=16)
 
 

@@ -34,7 +34,7 @@ class HostedZoneFile(NamedTuple):
     apex: Name | None = None
     rrsets: Sequence[FileRecords] = ()
     problems: Sequence[Problem] = ()
-    read: Callable[[], "HostedZoneFile"] | None = None
+    read: Callable[[], HostedZoneFile] | None = None
     is_known: bool = False
     data: bytes | None = None
     bare: Sequence[Name] = ()
@@ -60,7 +60,7 @@ class PreviousLoad:
     terms: Mapping[str, str] = field(default_factory=dict)
     apexes: Mapping[str, Name] = field(default_factory=dict)
     warnings: Mapping[str, tuple[Problem, ...]] = field(default_factory=dict)
-    covers: Mapping[str, "Cover | None"] = field(default_factory=dict)
+    covers: Mapping[str, Cover | None] = field(default_factory=dict)
 
     def remade(self, file: str, data: bytes) -> tuple[Name, bytes] | None:
         """Return the apex and packed bytes of a known file's zone, rebuilt from its new text.
@@ -101,7 +101,7 @@ class KnownFile(NamedTuple):
     """
 
     digest: bytes
-    stamps: tuple[tuple[str, "Stamp | None"], ...]
+    stamps: tuple[tuple[str, Stamp | None], ...]
     is_kept: bool = False
 
     @property

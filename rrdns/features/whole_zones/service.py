@@ -34,7 +34,7 @@ from rrdns.web.feature_status import FeatureStatus
 _log = logging.getLogger("rrdns")
 
 
-def create(context: Context) -> "ZoneCache":
+def create(context: Context) -> ZoneCache:
     """Return the feature's component."""
     kept = context.reloads.take_kept_zones()
     return ZoneCache(kept, context.publisher, context.state_directory, context.reloads)
@@ -125,7 +125,7 @@ def kept_zones(directory: Path) -> LoadCache:
     about, rows = ZoneCacheFile(directory).load()
     try:
         terms = json.loads(about)["terms"]
-    except (ValueError, KeyError, TypeError):
+    except ValueError, KeyError, TypeError:
         return LoadCache()
     if about != _about(terms):
         return LoadCache()

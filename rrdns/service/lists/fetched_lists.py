@@ -81,7 +81,7 @@ class FetchedLists(Component):
                 good_at = self._domain_lists.kept_lists.good_at(name) or time.time()
                 self._following[name] = ListSource(source, good_at, self._take, self._take_some)
 
-    def followed(self) -> dict[str, "ListSource"]:
+    def followed(self) -> dict[str, ListSource]:
         """Return the sources that are being fetched, by name."""
         return dict(self._following)
 
@@ -100,7 +100,7 @@ class FetchedLists(Component):
 
     # --- applying a fetched version -------------------------------------------------------------
 
-    async def _take(self, source: Source, texts: "Texts") -> str | None:
+    async def _take(self, source: Source, texts: Texts) -> str | None:
         """Apply a fetched list; return the reason if it is held back."""
         from rrdns.features.domain_sources.fetcher import parse_list
 
@@ -143,7 +143,7 @@ class FetchedLists(Component):
             else:
                 await self._domain_lists.note_skipped_by_api()
 
-    async def _take_some(self, source: Source, texts: "Texts") -> bool:
+    async def _take_some(self, source: Source, texts: Texts) -> bool:
         """Apply a partial fetch that adds domains or changes their profiles.
 
         Returns False and changes nothing if a name is invalid or conflicts with another source, or
@@ -208,11 +208,11 @@ class FetchedLists(Component):
         return {self._following[name].source.digest: each for name, each in lists.items()}
 
     async def refetch(
-        self, digests: Container[str], since: float, failed: Container["ListSource"] = ()
-    ) -> dict["ListSource", bool]:
+        self, digests: Container[str], since: float, failed: Container[ListSource] = ()
+    ) -> dict[ListSource, bool]:
         """Fetch these sources, unless they have just `failed`; return whether each has answered."""
 
-        async def answers(following: "ListSource") -> bool:
+        async def answers(following: ListSource) -> bool:
             if following in failed:
                 return False
             following.end_pause()
@@ -222,7 +222,7 @@ class FetchedLists(Component):
         return dict(zip(sources, await asyncio.gather(*map(answers, sources)), strict=True))
 
     async def accept_fetches(
-        self, shown: Lists, answered: Mapping["ListSource", bool], reloaded: ReloadResult
+        self, shown: Lists, answered: Mapping[ListSource, bool], reloaded: ReloadResult
     ) -> ReloadResult:
         """Accept the `shown_fetches` after their `refetch`, and add the outcome to a reload's."""
         changes, errors, held = [*reloaded.changes], [*reloaded.errors], [*reloaded.held_back]
@@ -237,7 +237,7 @@ class FetchedLists(Component):
         return replace(reloaded, changes=changes, errors=errors, held_back=held)
 
     async def _accept(
-        self, following: "ListSource", shown: DomainMap, answered: Mapping["ListSource", bool]
+        self, following: ListSource, shown: DomainMap, answered: Mapping[ListSource, bool]
     ) -> str | None:
         """Activate a fetched list; return its loss, or None if it is no longer held back."""
         source = following.source.name

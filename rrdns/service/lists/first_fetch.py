@@ -32,7 +32,7 @@ class FirstLists(Component):
       domains are missing. It stays true when a reload adds a source.
     """
 
-    def __init__(self, sources: Mapping[str, "ListSource"], publisher: Publisher) -> None:
+    def __init__(self, sources: Mapping[str, ListSource], publisher: Publisher) -> None:
         self.may_take = asyncio.Event()
         self.were_complete = False
         self._sources = sources

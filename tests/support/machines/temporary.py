@@ -39,7 +39,7 @@ def _has_room_for_sockets() -> bool:
 def _user_name() -> str:
     try:
         return getpass.getuser()
-    except (KeyError, OSError):
+    except KeyError, OSError:
         # A container may run with a user ID that has no name.
         return "unknown"
 

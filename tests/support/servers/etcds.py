@@ -116,7 +116,7 @@ class Etcds:
         assert done.returncode == 0, done.stderr
         return done.stdout
 
-    def _ctl(self, *words: str, endpoint: str | None = None) -> "subprocess.CompletedProcess[str]":
+    def _ctl(self, *words: str, endpoint: str | None = None) -> subprocess.CompletedProcess[str]:
         own = self.directory
         return subprocess.run(
             [

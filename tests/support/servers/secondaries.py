@@ -26,7 +26,7 @@ class Place(secondary_files.Place):
         query = dns.message.make_query(name, rrtype)
         try:
             reply = dns.query.udp(query, self.address, timeout=2, port=self.port)
-        except (dns.exception.Timeout, OSError):
+        except dns.exception.Timeout, OSError:
             return set()
         nsd.wait_until_idle(self.directory)
         return {rdata.to_text() for rrset in reply.answer for rdata in rrset}

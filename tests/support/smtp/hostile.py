@@ -71,7 +71,7 @@ async def main(place: str) -> None:
                 writer.write(said)
             await writer.start_tls(context)
             await reader.read()
-        except (OSError, EOFError):
+        except OSError, EOFError:
             writer.transport.abort()
 
     server = await asyncio.start_server(serve, address, int(port))

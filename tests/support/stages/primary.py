@@ -58,7 +58,7 @@ class Scripted:
                     break
                 writer.write(len(each).to_bytes(2, "big") + each)
                 await writer.drain()
-        except (ConnectionError, asyncio.IncompleteReadError):
+        except ConnectionError, asyncio.IncompleteReadError:
             pass
         finally:
             writer.close()

@@ -141,7 +141,7 @@ class Stage:
             self._verdicts[key] = state.verdict
             self.changes.append(now())
 
-    async def __aenter__(self) -> "Stage":
+    async def __aenter__(self) -> Stage:
         return self
 
     async def __aexit__(self, *_: object) -> None:

@@ -138,7 +138,7 @@ def accepts(row: Row, text: str) -> bool:
     """Return whether a key accepts a value."""
     try:
         read(row, text)
-    except (ValidationError, ValueError):
+    except ValidationError, ValueError:
         return False
     return True
 

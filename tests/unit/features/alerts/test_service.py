@@ -112,7 +112,7 @@ class Stage:
         enough = self._evaluations + 20
         await until(lambda: self._evaluations > enough, "further evaluations")
 
-    async def __aenter__(self) -> "Stage":
+    async def __aenter__(self) -> Stage:
         await self.part.start(self.stack)
         return self
 

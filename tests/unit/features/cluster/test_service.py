@@ -43,7 +43,7 @@ FLAPPING = RISE + (FALL + RISE) * 2
 class StandIn:
     """A fake cluster membership that records the calls made to it."""
 
-    latest: "StandIn"
+    latest: StandIn
 
     def __init__(self, settings: ClusterSettings, name: str, *_: object) -> None:
         self.name, self.settings = name, settings
