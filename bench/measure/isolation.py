@@ -8,11 +8,9 @@ from collections.abc import Callable
 from contextlib import suppress
 from multiprocessing.connection import Connection
 from multiprocessing.process import BaseProcess
-from typing import TypeVar
 
 from bench.measure.cpu import family
 
-T = TypeVar("T")
 _CLEANUP_SECONDS = 40.0
 
 
@@ -20,7 +18,7 @@ class ScenarioError(Exception):
     """A scenario raised an exception, crashed or exceeded its time limit."""
 
 
-def isolated(work: Callable[[], T], timeout_seconds: float) -> T:
+def isolated[T](work: Callable[[], T], timeout_seconds: float) -> T:
     """Call `work` in a forked process and return its result; raises ScenarioError otherwise."""
     context = multiprocessing.get_context("fork")
     reader, writer = context.Pipe(duplex=False)

@@ -4,15 +4,12 @@ A change in the machine's speed then affects both rounds of a pair, and no serve
 """
 
 from collections.abc import Callable, Iterator, Sequence
-from typing import TypeVar
 
 from bench.loads.dnsperf import Answered
 from bench.measure.running import Round, Running
 
-T = TypeVar("T")
 
-
-def in_turn(things: Sequence[T], rounds: int) -> Iterator[T]:
+def in_turn[T](things: Sequence[T], rounds: int) -> Iterator[T]:
     """Yield every item once per round, in reverse order in every second round."""
     for number in range(rounds):
         yield from things if number % 2 == 0 else reversed(things)

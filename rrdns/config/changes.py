@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import fields, replace
-from typing import Any, TypeVar
+from typing import Any
 
 from rrdns.features.alerts.model import ALERTS
 from rrdns.features.audit.model import AUDIT
@@ -20,8 +20,6 @@ from rrdns.model.packed_serials import have_same_records
 from rrdns.model.settings import Config, ServerSettings
 from rrdns.model.zone_map import changed_zones, packed_zones
 from rrdns.model.zones import Contents, Zone
-
-Key = TypeVar("Key")
 
 _SHOWN = 5
 # Settings that a reload changes; the rest of `server` takes effect at the next start.
@@ -109,7 +107,7 @@ def _different(old: Any, new: Any) -> Iterator[str]:
             yield _KEYS.get(field.name, field.name.removesuffix("_seconds"))
 
 
-def _describe(
+def _describe[Key](
     what: str,
     old: Mapping[Key, object],
     new: Mapping[Key, object],

@@ -7,11 +7,10 @@ of a tree are collected and raised together.
 
 from collections.abc import Callable, Iterable, Mapping
 from types import UnionType
-from typing import Annotated, Any, ClassVar, NamedTuple, Self, TypeVar, Union, get_args, get_origin
+from typing import Annotated, Any, ClassVar, NamedTuple, Self, Union, get_args, get_origin
 
 Read = Callable[[Any], Any]
 JsonSchema = dict[str, Any]
-Function = TypeVar("Function", bound=Callable[..., Any])
 
 _NO_KEY: Any = ClassVar
 
@@ -45,12 +44,14 @@ class ValidationError(Exception):
         return (each._replace(path=(step, *each.path)) for each in self.findings)
 
 
-def accepts(schema: JsonSchema) -> Callable[[Function], Function]:
+def accepts[Function: Callable[..., Any]](schema: JsonSchema) -> Callable[[Function], Function]:
     """Decorate a PlainValidator's function with the JSON Schema of the values that it accepts."""
     return _setting("json_schema", schema)
 
 
-def reshapes(change: Callable[[JsonSchema], JsonSchema]) -> Callable[[Function], Function]:
+def reshapes[Function: Callable[..., Any]](
+    change: Callable[[JsonSchema], JsonSchema],
+) -> Callable[[Function], Function]:
     """Decorate a validator function with the change that it makes to its field's JSON Schema.
 
     For the functions of BeforeValidator and WrapValidator.
@@ -58,7 +59,9 @@ def reshapes(change: Callable[[JsonSchema], JsonSchema]) -> Callable[[Function],
     return _setting("reshape_schema", change)
 
 
-def _setting(attribute: str, value: object) -> Callable[[Function], Function]:
+def _setting[Function: Callable[..., Any]](
+    attribute: str, value: object
+) -> Callable[[Function], Function]:
     def decorate(function: Function) -> Function:
         setattr(function, attribute, value)
         return function

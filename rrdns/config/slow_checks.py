@@ -1,7 +1,7 @@
 """The keys `transaction`, `agent` and `command` of `health`: their schema and their settings."""
 
 from dataclasses import replace
-from typing import Annotated, Any, TypeVar
+from typing import Annotated, Any
 
 from rrdns.config import hostnames, scalars
 from rrdns.config.document import Scalar
@@ -17,8 +17,6 @@ from rrdns.config.schema_reader import (
 )
 from rrdns.config.schema_reader import ValidationError as SchemaError
 from rrdns.model.targets import AgentSettings, CommandSettings, Sample, TransactionSettings
-
-Settings = TypeVar("Settings", TransactionSettings, AgentSettings, CommandSettings)
 
 _TRANSACTION, _AGENT, _COMMAND = TransactionSettings(), AgentSettings(), CommandSettings()
 _ARGUMENT = {"type": ["string", "number", "boolean"]}
@@ -108,7 +106,9 @@ def command_forms(value: Any, read: Read) -> Any:
         raise SchemaError(each._replace(path=each.path[1:]) for each in error.findings) from None
 
 
-def overridden(base: Settings, model: Model | None) -> Settings | None:
+def overridden[Settings: (TransactionSettings, AgentSettings, CommandSettings)](
+    base: Settings, model: Model | None
+) -> Settings | None:
     """Return `base` updated with the keys set in `model`, or None if the check is disabled."""
     if model is None:
         return None

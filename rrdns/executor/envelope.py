@@ -6,7 +6,6 @@ their rate is limited, and queries over the limit are treated as misses.
 """
 
 from dataclasses import dataclass
-from typing import TypeVar
 
 from rrdns.dns.message import MAX_MESSAGE_BYTES, opt_record
 from rrdns.dns.options import (
@@ -24,8 +23,6 @@ _MAX_PLANS = 8192
 _MAX_TAIL_BYTES = 64
 _PLAIN_OPT_BYTES = 11
 _UNBOUNDED = 1 << 62
-
-Key = TypeVar("Key")
 
 
 @dataclass(frozen=True, slots=True)
@@ -112,7 +109,7 @@ class Planner:
         return Plan(head, opt, refused_opt, limit, edns.dnssec_ok)
 
 
-def _keep(plans: dict[Key, Plan], key: Key, plan: Plan) -> None:
+def _keep[Key](plans: dict[Key, Plan], key: Key, plan: Plan) -> None:
     if len(plans) >= _MAX_PLANS:
         plans.clear()
     plans[key] = plan

@@ -7,24 +7,22 @@ import heapq
 import itertools
 import math
 from collections import Counter, deque
-from typing import Final, Generic, NamedTuple, TypeVar
+from typing import Final, NamedTuple
 
 _SLOTS_PER_SECOND: Final = 10
 _TOGETHER: Final = 32
 # The heap is compacted when its cancelled entries outnumber its live entries by more than this.
 _SPARE: Final = 100
 
-Key = TypeVar("Key")
 
-
-class _Plan(NamedTuple, Generic[Key]):
+class _Plan[Key](NamedTuple):
     at: float
     number: int
     urgent: bool
     key: Key
 
 
-class ProbeSchedule(Generic[Key]):
+class ProbeSchedule[Key]:
     """The time of the next probe of every target.
 
     Among due targets, urgent ones come first, then those that have waited longest. No target

@@ -8,12 +8,9 @@ also makes two versions cheap to compare.
 from collections.abc import Collection, Iterator, Mapping
 from itertools import chain, compress
 from operator import is_, is_not
-from typing import Any, TypeVar, cast
+from typing import Any, cast
 
 from rrdns.model.names import Name
-
-Key = TypeVar("Key")
-Value = TypeVar("Value")
 
 # Names per shard: the target for a new mapping, and the average at which it is resharded. An update
 # copies one or two shards, and visits each of the others about ten times.
@@ -22,7 +19,7 @@ _MAX_NAMES_PER_SHARD = 2048
 _MISSING = object()
 
 
-class Shards(Mapping[Name, Value]):
+class Shards[Value](Mapping[Name, Value]):
     """An immutable mapping of names, sharded by hash: a name is in `parts[hash(name) & mask]`.
 
     The number of parts is a power of two.
@@ -79,7 +76,7 @@ class Shards(Mapping[Name, Value]):
         return updated if count <= _MAX_NAMES_PER_SHARD * len(parts) else Shards.of(updated)
 
 
-def differing(old: Mapping[Key, Value], new: Mapping[Key, Value]) -> list[Key]:
+def differing[Key, Value](old: Mapping[Key, Value], new: Mapping[Key, Value]) -> list[Key]:
     """Return the keys that were added or removed, or whose values are not identical."""
     if old is new:
         return []
@@ -93,7 +90,7 @@ def _changed_shards(old: Any, new: Any) -> Iterator[tuple[dict[Any, Any], dict[A
     return compress(zip(old.parts, new.parts, strict=True), map(is_not, old.parts, new.parts))
 
 
-def only_in_one(old: Mapping[Key, Value], new: Mapping[Key, Value]) -> list[Key]:
+def only_in_one[Key, Value](old: Mapping[Key, Value], new: Mapping[Key, Value]) -> list[Key]:
     """Return the keys that are in one of the two mappings only."""
     if old is new:
         return []
@@ -104,7 +101,7 @@ def only_in_one(old: Mapping[Key, Value], new: Mapping[Key, Value]) -> list[Key]
     return list(old.keys() ^ new.keys())
 
 
-def _differing(old: Mapping[Key, Value], new: Mapping[Key, Value]) -> list[Key]:
+def _differing[Key, Value](old: Mapping[Key, Value], new: Mapping[Key, Value]) -> list[Key]:
     if type(old) is dict and type(new) is dict and _have_same_keys(old, new):
         return list(compress(new, map(is_not, old.values(), new.values())))
     missing = cast("Value", _MISSING)
@@ -112,6 +109,6 @@ def _differing(old: Mapping[Key, Value], new: Mapping[Key, Value]) -> list[Key]:
     return changed_keys + [key for key in old if key not in new]
 
 
-def _have_same_keys(one: dict[Key, Value], other: dict[Key, Value]) -> bool:
+def _have_same_keys[Key, Value](one: dict[Key, Value], other: dict[Key, Value]) -> bool:
     """Return whether two dicts have the same objects as keys, in the same order."""
     return len(one) == len(other) and all(map(is_, one, other))

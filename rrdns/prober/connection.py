@@ -12,7 +12,7 @@ import sys
 from collections.abc import Callable
 from contextlib import suppress
 from functools import partial
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from rrdns.model.targets import Target
 from rrdns.prober.local_firewall import is_held_back, keep_errors, refusal
@@ -23,8 +23,6 @@ _IN_PROGRESS: Final = frozenset({errno.EINPROGRESS, errno.EINTR})
 # Makes Linux choose the source port at connect() instead of bind(), so that connections to
 # different targets can share a port and the ports do not run out.
 _IP_BIND_ADDRESS_NO_PORT: Final = 24
-
-T = TypeVar("T")
 
 
 class Link:
@@ -129,7 +127,7 @@ class Link:
             self._unsent = data[sent:]
             self._wait_to_write(self._send_more)
 
-    def compute(self, work: Callable[[], T], then: Callable[[T], None]) -> None:
+    def compute[T](self, work: Callable[[], T], then: Callable[[T], None]) -> None:
         """Run `work` in a thread, and pass its result to `then`; reading pauses meanwhile.
 
         This is for work whose CPU cost the peer controls, such as a TLS handshake.
@@ -138,7 +136,7 @@ class Link:
         self._computing = future = self._loop.run_in_executor(None, work)
         future.add_done_callback(partial(self._computed, then))
 
-    def _computed(self, then: Callable[[T], None], future: asyncio.Future[T]) -> None:
+    def _computed[T](self, then: Callable[[T], None], future: asyncio.Future[T]) -> None:
         self._computing = None
         if not self._ended.done():
             self._guard(lambda _: then(future.result()))

@@ -8,12 +8,9 @@ import asyncio
 import signal
 import threading
 from collections.abc import Callable, Coroutine
-from typing import Any, ParamSpec, TypeVar
+from typing import Any
 
 from rrdns.process.spare_descriptors import SpareDescriptors
-
-P = ParamSpec("P")
-T = TypeVar("T")
 
 
 class EventLoopThread:
@@ -46,12 +43,12 @@ class EventLoopThread:
             raise
         self._loop = loop
 
-    async def run(self, work: Coroutine[Any, Any, T]) -> T:
+    async def run[T](self, work: Coroutine[Any, Any, T]) -> T:
         """Run a coroutine on this thread's loop and return its result."""
         assert self._loop is not None  # noqa: S101 - after `start`
         return await asyncio.wrap_future(asyncio.run_coroutine_threadsafe(work, self._loop))
 
-    def call(self, function: Callable[P, object], *args: P.args, **kwargs: P.kwargs) -> None:
+    def call[**P](self, function: Callable[P, object], *args: P.args, **kwargs: P.kwargs) -> None:
         """Schedule a call on this thread's loop; calls run in the order they were scheduled.
 
         Before `start` the function is called directly, which is safe as no thread runs yet. After

@@ -12,7 +12,7 @@ from collections.abc import Callable
 from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import suppress
 from functools import partial
-from typing import Any, ParamSpec, TypeVar
+from typing import Any
 
 # At this niceness, background work still gets a tenth of a busy core. It must not starve, because
 # the event loop waits while it holds the GIL.
@@ -28,9 +28,6 @@ _log = logging.getLogger("rrdns")
 # One entry for each call of `run_in_thread` that waits until a thread can be started.
 _waiting: list[None] = []
 
-P = ParamSpec("P")
-T = TypeVar("T")
-
 
 def is_thread_shortage(error: BaseException) -> bool:
     """Return whether an exception means that the system has refused to start a thread."""
@@ -42,7 +39,7 @@ def is_waiting_for_thread() -> bool:
     return bool(_waiting)
 
 
-def start_thread(work: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> Future[T]:
+def start_thread[**P, T](work: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> Future[T]:
     """Start `work` in a thread of its own. Raises RuntimeError if no thread can be started."""
     future: Future[T] = Future()
 
@@ -57,7 +54,7 @@ def start_thread(work: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> Fut
     return future
 
 
-async def run_in_thread(work: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> T:
+async def run_in_thread[**P, T](work: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> T:
     """Run `work` in a thread and return its result; a cancelled call abandons the thread.
 
     While no thread can be started, the call waits, as it would for a disk that hangs.
@@ -78,7 +75,7 @@ async def run_in_thread(work: Callable[P, T], *args: P.args, **kwargs: P.kwargs)
     return await asyncio.wrap_future(future)
 
 
-def _try_to_start(work: Callable[[], T]) -> Future[T] | None:
+def _try_to_start[T](work: Callable[[], T]) -> Future[T] | None:
     try:
         return start_thread(work)
     except RuntimeError as error:
@@ -87,7 +84,7 @@ def _try_to_start(work: Callable[[], T]) -> Future[T] | None:
         raise
 
 
-async def in_background(work: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> T:
+async def in_background[**P, T](work: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> T:
     """Run long work in a low-priority thread, and return its result.
 
     At normal priority on a single core, the threads that answer queries would have to wait for its
@@ -141,7 +138,9 @@ class TimeoutRunner:
         """Whether the last call that timed out is still running."""
         return self._left is not None and not self._left.done()
 
-    def run(self, seconds: float, work: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> T:
+    def run[**P, T](
+        self, seconds: float, work: Callable[P, T], *args: P.args, **kwargs: P.kwargs
+    ) -> T:
         """Return the result of `work`; raises TimeoutError after `seconds`."""
         future: Future[T] = Future()
 

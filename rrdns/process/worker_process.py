@@ -14,12 +14,9 @@ import time
 from collections.abc import Callable
 from contextlib import suppress
 from subprocess import PIPE
-from typing import Any, ParamSpec, TypeVar
+from typing import Any
 
 from rrdns.process.signals import blocking_signals, ignore_signals
-
-P = ParamSpec("P")
-T = TypeVar("T")
 
 _COMMAND = (sys.executable, "-P", "-m", __name__)
 
@@ -35,7 +32,7 @@ class WorkerProcess:
         self._process: subprocess.Popen[bytes] | None = None
         self._working = threading.Lock()
 
-    def call(self, work: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> T:
+    def call[**P, T](self, work: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> T:
         """Run `work` in the child process and return its result.
 
         Raises OSError if the process cannot be started or dies.

@@ -8,7 +8,7 @@ from os.path import lexists
 from pathlib import Path
 from typing import Any, cast
 
-from rrdns.features import ComponentType, Handle
+from rrdns.features import Handle
 from rrdns.features.table import FEATURES, Feature
 from rrdns.model.settings import Config
 from rrdns.process.threads import run_in_thread
@@ -126,11 +126,11 @@ class RunningFeatures:
         """The components of all loaded features; any thread may read this."""
         return self.early.components + self.late.components
 
-    def get(self, handle: Handle[ComponentType]) -> ComponentType | None:
+    def get[ComponentType](self, handle: Handle[ComponentType]) -> ComponentType | None:
         """Return a feature's component, or None if the feature was never used."""
         return cast("ComponentType | None", self._loaded.get(handle))
 
-    def create(self, handle: Handle[ComponentType]) -> ComponentType:
+    def create[ComponentType](self, handle: Handle[ComponentType]) -> ComponentType:
         """Return a feature's component, creating it if necessary; it starts with its group."""
         self._create(_BY_PACKAGE[handle])
         return cast("ComponentType", self._loaded[handle])
@@ -147,7 +147,7 @@ class RunningFeatures:
         """Load and start the new features of a configuration that is about to become active."""
         await self._load([feature for feature in FEATURES if feature.is_used(config)])
 
-    async def require(self, handle: Handle[ComponentType]) -> ComponentType:
+    async def require[ComponentType](self, handle: Handle[ComponentType]) -> ComponentType:
         """Return a feature's component, for a command that works even if it is not configured."""
         await self._load([_BY_PACKAGE[handle]])
         return self.create(handle)

@@ -14,7 +14,7 @@ import time
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass, replace
 from functools import partial
-from typing import Protocol, TypeVar
+from typing import Protocol
 
 from rrdns.dns.cookie import SECRET_BYTES
 from rrdns.model.assessment import Assessments
@@ -38,7 +38,6 @@ _STAND_IN_SECONDS = 1.0
 _SERIALS = "the serials"
 
 Listener = Callable[[Table, Table], None]
-T = TypeVar("T")
 
 
 class Outlet(Protocol):
@@ -250,7 +249,7 @@ class Publisher:
             ),
         )
 
-    def _read_input(self, part: str, question: Callable[[], T], last: Callable[[], T]) -> T:
+    def _read_input[T](self, part: str, question: Callable[[], T], last: Callable[[], T]) -> T:
         """Return `question()`; if it raises, mark the input as failing and return `last()`."""
         try:
             value = question()

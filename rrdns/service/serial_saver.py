@@ -2,7 +2,7 @@
 
 from collections.abc import Iterable, Mapping
 from dataclasses import replace
-from typing import Final, TypeAlias
+from typing import Final
 
 from rrdns.model import packed_zones as packedzones
 from rrdns.model.domains import DomainMap
@@ -21,7 +21,7 @@ NOBODY: Final[Mapping[str, int]] = {}
 
 # The data to save: a snapshot, the last serials of removed names, a flag for the final save at
 # shutdown, and `ZoneSerials.is_restored`.
-Served: TypeAlias = tuple[Snapshot, Mapping[Name, int], bool, bool]
+type Served = tuple[Snapshot, Mapping[Name, int], bool, bool]
 
 
 class SerialSaves:

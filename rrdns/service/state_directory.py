@@ -4,7 +4,6 @@ import logging
 from collections.abc import Callable
 from contextlib import AsyncExitStack, ExitStack, suppress
 from pathlib import Path
-from typing import TypeVar
 
 from rrdns.model.state_files import StateFileProblem
 from rrdns.service.component import Component
@@ -19,8 +18,6 @@ from rrdns.store.state_directory import (
 )
 
 _log = logging.getLogger("rrdns.store")
-
-File = TypeVar("File")
 
 
 class StateDirectory(Component):
@@ -82,7 +79,7 @@ class StateDirectory(Component):
         )
         return (*problems, StateFileProblem(".", "unwritable", message))
 
-    def file(self, kind: Callable[[Path], File]) -> File | None:
+    def file[File](self, kind: Callable[[Path], File]) -> File | None:
         """Return a `kind` object for a file in the state directory; None if no state is saved."""
         return None if self.directory is None else kind(self.directory)
 

@@ -10,7 +10,7 @@ import socket
 from collections.abc import Awaitable, Callable, Collection, Coroutine, Iterator
 from contextlib import AsyncExitStack
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 from rrdns.dns.client.own_addresses import is_absent
 from rrdns.model.errors import StartError
@@ -33,7 +33,6 @@ if TYPE_CHECKING:
     from rrdns.web.control_api import Control
 
 _log = logging.getLogger("rrdns")
-T = TypeVar("T")
 
 _RETRY_SECONDS = 5.0
 # Import the web application after this time even without a client: after a package upgrade, a late
@@ -42,7 +41,7 @@ _LOADED_SECONDS = 30.0
 _LOADING_DESCRIPTORS = 3
 
 
-async def _run_here(work: Coroutine[Any, Any, T]) -> T:
+async def _run_here[T](work: Coroutine[Any, Any, T]) -> T:
     return await work
 
 

@@ -2,7 +2,6 @@
 
 import asyncio
 from collections.abc import Callable
-from typing import TypeVar
 
 from rrdns.features import Components
 from rrdns.model.state_files import StateFileProblem
@@ -10,8 +9,6 @@ from rrdns.web.backend import Backend
 from rrdns.web.domains import DomainBackend
 from rrdns.web.troubles import Trouble, TroubleKind
 from rrdns.web.view import View
-
-T = TypeVar("T")
 
 # An HTTP request waits at most this long for a stuck main event loop.
 _SECONDS = 10.0
@@ -60,7 +57,7 @@ class PageBackend(Backend):
         """The loaded features, which can be looked up in any thread."""
         return self._backend.features
 
-    def _call_on_main_loop(self, question: Callable[[], T], seconds: float) -> T:
+    def _call_on_main_loop[T](self, question: Callable[[], T], seconds: float) -> T:
         async def answer() -> T:
             return question()
 

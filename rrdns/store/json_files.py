@@ -3,14 +3,12 @@
 import json
 from collections.abc import Callable, Mapping
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 
 from rrdns.store.files import replace_file
 from rrdns.store.guard import guard
 
 _FORMAT = 1
-
-T = TypeVar("T")
 
 
 def write_json(path: Path, document: Mapping[str, Any]) -> None:
@@ -24,7 +22,7 @@ def as_text(document: Mapping[str, Any]) -> str:
     return json.dumps({"format": _FORMAT, **document})
 
 
-def read_json(path: Path, make: Callable[[dict[str, Any]], T]) -> T | None:
+def read_json[T](path: Path, make: Callable[[dict[str, Any]], T]) -> T | None:
     """Parse a JSON file and return `make(document)`, or None if the file does not exist.
 
     Raises OSError, or ValueError if the content is invalid. `make` need not validate the document:
@@ -41,6 +39,6 @@ def read_json(path: Path, make: Callable[[dict[str, Any]], T]) -> T | None:
         raise ValueError(f"{type(error).__name__}: {error}") from error
 
 
-def restored(path: Path, make: Callable[[dict[str, Any]], T]) -> T | None:
+def restored[T](path: Path, make: Callable[[dict[str, Any]], T]) -> T | None:
     """Like `read_json`, for a file that can be rebuilt: if unreadable, log it and return None."""
     return guard(path).load(lambda: read_json(path, make))

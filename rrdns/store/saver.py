@@ -6,7 +6,6 @@ import threading
 from collections.abc import Awaitable, Callable
 from contextlib import AsyncExitStack, suppress
 from pathlib import Path
-from typing import Generic, TypeVar
 
 from rrdns.process.threads import in_background, run_in_thread
 from rrdns.store.guard import guard
@@ -15,8 +14,6 @@ _log = logging.getLogger("rrdns.store")
 
 _RETRY_SECONDS = 2.0
 _RETRY_LARGE_SECONDS = 5.0
-
-T = TypeVar("T")
 
 
 def log_write_error(path: Path, error_text: str | None) -> None:
@@ -27,7 +24,7 @@ def log_write_error(path: Path, error_text: str | None) -> None:
         _log.warning("event=save_failed file=%s: %s", path, error_text)
 
 
-class Saver(Generic[T]):
+class Saver[T]:
     """Saves the value that `take` returns after each change; to be used on one event loop.
 
     - `write` runs in a thread, because a disk may hang. It is retried if it raises.

@@ -9,7 +9,7 @@ from collections import Counter
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import replace
 from hashlib import blake2b
-from typing import Final, Generic, TypeVar
+from typing import Final
 from zlib import crc32
 
 from rrdns.model.domain_changes import differences
@@ -22,8 +22,6 @@ from rrdns.model.shards import differing
 from rrdns.model.snapshot import Snapshot
 from rrdns.model.zone_map import own_zones, packed_zones
 from rrdns.model.zones import Contents, Zone
-
-Value = TypeVar("Value")
 
 _DIGEST_BYTES: Final = 16
 
@@ -75,7 +73,7 @@ def _number(*words: object) -> int:
     return int.from_bytes(blake2b(repr(words).encode(), digest_size=_DIGEST_BYTES).digest(), "big")
 
 
-class _Weights(Generic[Value]):
+class _Weights[Value]:
     """Maintains the sum of the hashes of a mapping's entries; `weigh` hashes one entry."""
 
     def __init__(self, weigh: Callable[[Name, Value], int]) -> None:

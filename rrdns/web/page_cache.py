@@ -4,7 +4,7 @@ import asyncio
 import time
 from collections.abc import Awaitable, Callable, Hashable, Iterable
 from http import HTTPStatus
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 
 from rrdns.web.replies import Reply
 
@@ -14,8 +14,6 @@ LARGE_BYTES = 256 * 1024
 _MAX_PAGES = 8
 # Rendering this many rows of a page takes about a millisecond.
 _TURN = 100
-
-Item = TypeVar("Item")
 
 
 class _Page(NamedTuple):
@@ -45,7 +43,7 @@ class PageCache:
             return reply
 
 
-async def in_turns(items: Iterable[Item], turn: int = _TURN) -> list[Item]:
+async def in_turns[Item](items: Iterable[Item], turn: int = _TURN) -> list[Item]:
     """Collect all items in a list, and yield to the event loop after every `turn` items."""
     collected: list[Item] = []
     for item in items:

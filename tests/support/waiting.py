@@ -10,9 +10,8 @@ import selectors
 import threading
 import time
 from collections.abc import Callable
-from typing import IO, TypeVar
+from typing import IO
 
-T = TypeVar("T")
 # For a program, a thread or a reply. It is well below the limit of pytest-timeout, which interrupts
 # a test only once and so cannot end a wait in the clean-up.
 DEADLINE_SECONDS = 120.0
@@ -23,7 +22,7 @@ _PAUSE_BY_WAITING = 0.15
 _LONGEST_PAUSE_SECONDS = 0.5
 
 
-def wait_until(
+def wait_until[T](
     condition: Callable[[], T],
     deadline_seconds: float,
     what: str,

@@ -2,12 +2,9 @@
 
 import traceback
 from collections.abc import Callable, Mapping
-from typing import TypeVar
-
-Case = TypeVar("Case")
 
 
-def wrong(cases: Mapping[str, Case], check: Callable[[Case], object]) -> dict[str, str]:
+def wrong[Case](cases: Mapping[str, Case], check: Callable[[Case], object]) -> dict[str, str]:
     """Check each case; return the names of those that fail, each with its line and reason."""
     found = {}
     for name, case in cases.items():

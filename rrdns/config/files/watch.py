@@ -15,7 +15,7 @@ import time
 from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import aclosing
 from pathlib import Path
-from typing import NamedTuple, ParamSpec, TypeVar
+from typing import NamedTuple
 
 from rrdns.config.files.reading import Stamp, restamp
 from rrdns.process.threads import run_in_thread
@@ -36,8 +36,6 @@ _MAX_REST_SECONDS = 120.0
 # The maximum number of changed files to log: an export may write a hundred thousand at once.
 _MAX_LOGGED_FILES = 20
 
-P = ParamSpec("P")
-T = TypeVar("T")
 
 Stamps = Mapping[str, Stamp | None]
 
@@ -206,7 +204,7 @@ class Watcher:
                     places = now
 
     @staticmethod
-    async def _in_thread(function: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> T:
+    async def _in_thread[**P, T](function: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> T:
         """Run a file system call in a thread; if it hangs, log a warning and keep waiting."""
         text = (
             "event=watch_failed: a disk is not responding; its files will be checked for changes"

@@ -9,7 +9,6 @@ import ipaddress
 from collections import OrderedDict, deque
 from collections.abc import Callable, Coroutine
 from pathlib import Path
-from typing import Generic, TypeVar
 
 from rrdns.dns.client.exchange import CHECKING_DISABLED, RECURSION_DESIRED, encoded, exchange
 from rrdns.dns.client.replies import Reply, read_reply, records
@@ -180,11 +179,7 @@ def _joined(rdata: bytes) -> str:
     return joined.decode("utf-8", "replace")
 
 
-Key = TypeVar("Key")
-Value = TypeVar("Value")
-
-
-class SharedCache(Generic[Key, Value]):
+class SharedCache[Key, Value]:
     """A bounded cache for an async function; concurrent callers of a key share one call."""
 
     def __init__(self, work_out: Callable[[Key], Coroutine[None, None, Value]]) -> None:

@@ -20,7 +20,7 @@ from hashlib import sha256
 from http.client import responses
 from pathlib import Path
 from smtplib import SMTP, SMTPDataError, SMTPException, SMTPResponseException, SMTPSenderRefused
-from typing import Any, Protocol, TypeVar
+from typing import Any, Protocol
 from urllib.parse import unquote_to_bytes, urlsplit
 
 from rrdns.features.alerts.apprise_sender import TRY_LATER, Failure
@@ -36,7 +36,6 @@ from rrdns.process.threads import run_in_thread
 
 Document = Mapping[str, Any]
 SmtpReply = tuple[int, bytes]
-T = TypeVar("T")
 
 # The key under which a queued notification lists the recipients that have not received it yet.
 PENDING_RECIPIENTS = "pendingRecipients"
@@ -468,7 +467,7 @@ class Apprise:
         return None
 
 
-async def _read(read: Callable[[str], T], file: str) -> T:
+async def _read[T](read: Callable[[str], T], file: str) -> T:
     try:
         return await run_in_thread(read, file)
     except FetchError as error:

@@ -2,7 +2,6 @@
 
 import time
 from collections.abc import Mapping
-from typing import TypeVar
 
 from rrdns.features.cluster.etcd import Item
 from rrdns.features.cluster.keys import (
@@ -16,8 +15,6 @@ from rrdns.model.assessment import Evidence
 from rrdns.model.targets import TargetKey, Verdict
 
 _MAX_DIGITS = 20
-
-T = TypeVar("T")
 
 
 class Pool:
@@ -84,7 +81,7 @@ class Pool:
             _store(self.details, rest, item and read_evidence(item.value))
 
 
-def _store(by_member: dict[str, dict[TargetKey, T]], path: str, value: T | None) -> None:
+def _store[T](by_member: dict[str, dict[TargetKey, T]], path: str, value: T | None) -> None:
     """Set or delete the value at ``MEMBER/TARGET``."""
     name, _, text = path.partition("/")
     if (target := read_target(text)) is None:

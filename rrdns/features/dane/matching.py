@@ -4,7 +4,7 @@ from collections.abc import Sequence
 from contextlib import suppress
 from datetime import UTC, datetime
 from hashlib import sha256, sha512
-from typing import Any, TypeVar
+from typing import Any
 
 from cryptography import x509
 from cryptography.exceptions import InvalidSignature
@@ -13,8 +13,6 @@ from cryptography.hazmat.primitives.serialization import Encoding, load_der_publ
 from cryptography.x509.oid import ExtendedKeyUsageOID
 
 from rrdns.smtp.certificates import public_key_info
-
-Extension = TypeVar("Extension", bound=x509.ExtensionType)
 
 _END_ENTITY = 3
 _WHOLE_CERTIFICATE, _WHOLE_KEY = b"\2\0\0", b"\2\1\0"
@@ -99,7 +97,9 @@ def _is_valid(certificate: x509.Certificate, now: datetime) -> bool:
     return certificate.not_valid_before_utc <= now <= certificate.not_valid_after_utc
 
 
-def _extension(certificate: x509.Certificate, kind: type[Extension]) -> Extension | None:
+def _extension[Extension: x509.ExtensionType](
+    certificate: x509.Certificate, kind: type[Extension]
+) -> Extension | None:
     with suppress(x509.ExtensionNotFound):
         return certificate.extensions.get_extension_for_class(kind).value
     return None

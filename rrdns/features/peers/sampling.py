@@ -1,14 +1,11 @@
 """Samples names from very large collections; the caller supplies the random numbers."""
 
 from collections.abc import Iterable, Iterator
-from typing import TypeVar
 
 from rrdns.model.domain_loops import OFFSET
 from rrdns.model.domains import DomainMap, newer_domains
 from rrdns.model.names import Name
 from rrdns.model.shards import Shards
-
-Value = TypeVar("Value")
 
 
 def some_domains(domains: DomainMap, random_samples: Iterable[float]) -> Iterator[Name]:
@@ -31,7 +28,7 @@ def some_domains(domains: DomainMap, random_samples: Iterable[float]) -> Iterato
                 yield name
 
 
-def some_names(names: Shards[Value], random_samples: Iterable[float]) -> Iterator[Name]:
+def some_names[Value](names: Shards[Value], random_samples: Iterable[float]) -> Iterator[Name]:
     """Yield up to one name per random number (0 to 1)."""
     for random_sample in random_samples:
         number, fraction = divmod(random_sample * len(names.parts), 1)

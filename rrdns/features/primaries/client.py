@@ -8,7 +8,6 @@ import time
 from collections.abc import Awaitable, Callable, MutableMapping, Sequence
 from dataclasses import dataclass
 from functools import partial
-from typing import TypeVar
 
 from rrdns.dns.tsig import Chain
 from rrdns.features.primaries.model import Primary, PrimarySettings
@@ -17,8 +16,6 @@ from rrdns.features.primaries.transfers import Fault, PrimaryTransfer, TransferE
 from rrdns.features.primaries.versions import Version
 from rrdns.model.names import Name, to_text
 from rrdns.model.rrtypes import AXFR, IXFR, NOTAUTH
-
-T = TypeVar("T")
 
 _CONNECT_SECONDS = 5.0
 # A primary that sends nothing for this long is considered stuck.
@@ -203,7 +200,7 @@ async def _read(connection: socket.socket, count: int) -> bytes:
     return received
 
 
-async def _within(seconds: float, work: Awaitable[T], fault: Fault, text: str) -> T:
+async def _within[T](seconds: float, work: Awaitable[T], fault: Fault, text: str) -> T:
     try:
         async with asyncio.timeout(seconds):
             return await work

@@ -9,7 +9,6 @@ bytes. Without the extension, all files take the reference path.
 from collections.abc import Callable, Collection
 from contextlib import suppress
 from dataclasses import dataclass
-from typing import TypeAlias
 
 from rrdns.features.mta_sts import model as mtasts
 from rrdns.features.whole_zones.file_names import plainly_named_after
@@ -23,7 +22,7 @@ from rrdns.zonefile.lines import MAX_ENTRY_CHARACTERS
 
 # The owner, type and packed form of each overlay RRset. Owner None replaces every RRset of that
 # type below the apex.
-Covers: TypeAlias = tuple[tuple[Prefix | None, int, bytes], ...]
+type Covers = tuple[tuple[Prefix | None, int, bytes], ...]
 
 
 def pack_plain(

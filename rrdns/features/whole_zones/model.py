@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, NamedTuple, TypeAlias
+from typing import TYPE_CHECKING, NamedTuple
 
 from rrdns.config.zones import FileRecords
 from rrdns.model.errors import Problem, Severity
@@ -43,7 +43,7 @@ class HostedZoneFile(NamedTuple):
 
 # Yields the files of a pattern one by one. If the directory cannot be listed, it yields the files
 # known from the last load and then raises UnreadableError.
-FindFiles: TypeAlias = Callable[[str], Iterable[HostedZoneFile]]
+type FindFiles = Callable[[str], Iterable[HostedZoneFile]]
 
 
 @dataclass(frozen=True, slots=True)

@@ -2,7 +2,7 @@
 
 from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass, replace
-from typing import Final, TypeAlias
+from typing import Final
 
 from rrdns.features.mta_sts import model as mtasts
 from rrdns.features.whole_zones.schema import MX_BELOW, MX_OF_APEX, NAMESERVERS, RECORDS
@@ -13,7 +13,7 @@ from rrdns.model.zones import Contents, RRset, Soa
 # Increment this when the rules of this module change, so that cached zones are rebuilt.
 REVISION: Final = 2
 
-Sets: TypeAlias = Mapping[Prefix, Mapping[int, RRset]]
+type Sets = Mapping[Prefix, Mapping[int, RRset]]
 
 
 @dataclass(frozen=True, slots=True)

@@ -7,13 +7,13 @@ customer's own server would serve: BIND, or PowerDNS where BIND rejects the whol
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, replace
 from itertools import islice
-from typing import Final, TypeAlias
+from typing import Final
 
 from rrdns.model.names import ROOT, Name, Prefix, suffix_offsets, to_text
 from rrdns.model.rrtypes import CNAME, DNAME, NS, SOA, type_text
 from rrdns.model.zones import RRset
 
-Sets: TypeAlias = Mapping[Prefix, Mapping[int, RRset]]
+type Sets = Mapping[Prefix, Mapping[int, RRset]]
 
 _WITH_ADDRESSES: Final = "replace it with A and AAAA records"
 # Private-use types that appear in transfers, but that the primary expands into other answers.

@@ -8,7 +8,6 @@ from collections.abc import Callable
 from contextlib import suppress
 from functools import cache
 from pathlib import Path
-from typing import TypeVar
 
 import trustme
 from cryptography import x509
@@ -23,7 +22,6 @@ from cryptography.hazmat.primitives.serialization import (
 
 from support.smtp.peers import GOOD, Handler, silent
 
-T = TypeVar("T")
 NAME = "mx1.example.com"
 OFFER = b"250-mx\r\n250-SIZE\r\n250 STARTTLS\r\n"
 GO = b"220 go\r\n"
@@ -111,7 +109,7 @@ class TlsByHand:
         self.incoming, self.outgoing = ssl.MemoryBIO(), ssl.MemoryBIO()
         self.server = made.wrap_bio(self.incoming, self.outgoing, server_side=True)
 
-    async def do(self, call: Callable[[], T]) -> T:
+    async def do[T](self, call: Callable[[], T]) -> T:
         """Retry a TLS operation, feeding it data from the socket, until it completes."""
         while True:
             try:
