@@ -46,7 +46,7 @@ def run_pytest(*runs: Sequence[str]) -> list[Result]:
             )
             for report, arguments in zip(reports, runs, strict=True)
         ]
-        return list(map(_follow, processes, reports))
+        return list(map(_follow, processes, reports, strict=True))
 
 
 def _follow(process: subprocess.Popen[bytes], report: Path) -> Result:

@@ -60,6 +60,6 @@ def _lines(document: Mapping[str, Any]) -> Iterator[str]:
         rows = [_HEADERS, *map(columns, entries)]
         widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
         for row in rows:
-            yield "  ".join(map(str.ljust, row, widths)).rstrip()
+            yield "  ".join(map(str.ljust, row, widths, strict=True)).rstrip()
     if not document["events"]:
         yield f"No events recorded since {clock_text(document['since'])} UTC."

@@ -56,7 +56,7 @@ def moved_rotors(old: Sequence[Rotor], new: Sequence[Rotor]) -> list[int]:
     if old is new:
         return []
     shorter, longer = sorted((len(old), len(new)))
-    return [*compress(count(), map(is_not, old, new)), *range(shorter, longer)]
+    return [*compress(count(), map(is_not, old, new, strict=False)), *range(shorter, longer)]
 
 
 def add_leads(leads: Counter[tuple[Name, bytes]], rotor: Rotor, start: int, turn: int) -> None:

@@ -87,7 +87,9 @@ def differing[Key, Value](old: Mapping[Key, Value], new: Mapping[Key, Value]) ->
 
 def _changed_shards(old: Any, new: Any) -> Iterator[tuple[dict[Any, Any], dict[Any, Any]]]:
     """Return the (old, new) pairs of shards that are not identical: usually one or two."""
-    return compress(zip(old.parts, new.parts, strict=True), map(is_not, old.parts, new.parts))
+    return compress(
+        zip(old.parts, new.parts, strict=True), map(is_not, old.parts, new.parts, strict=True)
+    )
 
 
 def only_in_one[Key, Value](old: Mapping[Key, Value], new: Mapping[Key, Value]) -> list[Key]:
@@ -103,7 +105,7 @@ def only_in_one[Key, Value](old: Mapping[Key, Value], new: Mapping[Key, Value]) 
 
 def _differing[Key, Value](old: Mapping[Key, Value], new: Mapping[Key, Value]) -> list[Key]:
     if type(old) is dict and type(new) is dict and _have_same_keys(old, new):
-        return list(compress(new, map(is_not, old.values(), new.values())))
+        return list(compress(new, map(is_not, old.values(), new.values(), strict=True)))
     missing = cast("Value", _MISSING)
     changed_keys = [key for key, value in new.items() if old.get(key, missing) is not value]
     return changed_keys + [key for key in old if key not in new]
@@ -111,4 +113,4 @@ def _differing[Key, Value](old: Mapping[Key, Value], new: Mapping[Key, Value]) -
 
 def _have_same_keys[Key, Value](one: dict[Key, Value], other: dict[Key, Value]) -> bool:
     """Return whether two dicts have the same objects as keys, in the same order."""
-    return len(one) == len(other) and all(map(is_, one, other))
+    return len(one) == len(other) and all(map(is_, one, other, strict=True))

@@ -56,7 +56,7 @@ def compile_table(snapshot: Snapshot, generation: int, previous: Table | None = 
     names: dict[Name, Node | None] = {}
     # Skip recompiling profiles and names if only health states changed and no zone is signed: then
     # only the hosts' address entries are affected.
-    if snapshot.signed or not all(map(is_, _sources(old), _sources(snapshot))):
+    if snapshot.signed or not all(map(is_, _sources(old), _sources(snapshot), strict=True)):
         profiles = _profiles(previous, snapshot)
         resigned = _resigned_zones(old, snapshot, turned)
         names = dict(_reprofiled_domains(previous, profiles))
