@@ -8,9 +8,9 @@ code; a traceback means a bug.
 import importlib
 from itertools import takewhile
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 import click
+lazy from click.shell_completion import CompletionItem
 
 from rrdns.cli.options import (
     EXIT_INTERRUPTED,
@@ -22,9 +22,8 @@ from rrdns.cli.options import (
 )
 from rrdns.cli.terminal import protect_streams
 from rrdns.model.errors import RrdnsError, UnreadableError
-
-if TYPE_CHECKING:
-    from click.shell_completion import CompletionItem
+lazy from rrdns.process.version import version
+lazy from rrdns.server.implementations import available
 
 PROGRAM = "rrdns"
 DEFAULT_CONFIG = "/etc/rrdns/rrdns.yaml"
@@ -105,8 +104,6 @@ class LazyGroup(click.Group):
 
     def shell_complete(self, ctx: click.Context, incomplete: str) -> list[CompletionItem]:
         """Complete the name of a command, without importing any."""
-        from click.shell_completion import CompletionItem
-
         found = {
             command: summary
             for command, (_, _, summary) in SUBCOMMANDS.items()
@@ -144,9 +141,6 @@ class LazyGroup(click.Group):
 
 def _print_version(ctx: click.Context, _option: click.Parameter, wanted: bool) -> None:
     if wanted and not ctx.resilient_parsing:
-        from rrdns.process.version import version
-        from rrdns.server.implementations import available
-
         root = Path(__file__).parents[2]
         click.echo(f"{PROGRAM} {version(root)} (executor {available()})")
         ctx.exit()

@@ -7,6 +7,9 @@ from click.shell_completion import CompletionItem, get_completion_class
 
 from rrdns.model.errors import RrdnsError
 from rrdns.model.settings import Config
+lazy from rrdns.config.files.loader import load
+lazy from rrdns.model.names import to_text
+lazy from rrdns.selection.overrides import known_roles
 
 _MAX_NAMES = 50
 _TYPES = (
@@ -61,8 +64,6 @@ def complete_places(
     ctx: click.Context, _parameter: click.Parameter, incomplete: str
 ) -> list[CompletionItem]:
     """Complete the target of an override: a node, a host with its own addresses, or NAME/ROLE."""
-    from rrdns.selection.overrides import known_roles
-
     config = _config(ctx)
     roles_by_node = {} if config is None else known_roles(config)
     name, slash, _ = incomplete.partition("/")
@@ -81,8 +82,6 @@ def complete_names(
     ctx: click.Context, _parameter: click.Parameter, incomplete: str
 ) -> list[CompletionItem]:
     """Return the host, zone and domain names that start with the typed text, up to a limit."""
-    from rrdns.model.names import to_text
-
     config = _config(ctx)
     if config is None:
         return []
@@ -100,8 +99,6 @@ def complete_types(
 
 
 def _config(ctx: click.Context) -> Config | None:
-    from rrdns.config.files.loader import load
-
     try:
         return load(ctx.obj, tolerant=True).config
     except RrdnsError, OSError:

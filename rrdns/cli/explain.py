@@ -9,6 +9,10 @@ from rrdns.cli.options import DomainName, RecordType, config_option, json_option
 from rrdns.model.errors import ControlError
 from rrdns.model.names import Name, to_text
 from rrdns.model.rrtypes import type_text
+lazy from rrdns.cli import client
+lazy from rrdns.config.files.loader import load
+lazy from rrdns.dns.explain import explain as explain_answer
+lazy from rrdns.selection.snapshot import make_snapshot
 
 
 @click.command()
@@ -42,18 +46,12 @@ def explain(path: str, name: Name, rrtype: int, offline: bool, as_json: bool) ->
 
 
 def _from_file(path: str, name: Name, rrtype: int) -> dict[str, Any]:
-    from rrdns.config.files.loader import load
-    from rrdns.dns.explain import explain as explain_answer
-    from rrdns.selection.snapshot import make_snapshot
-
     snapshot = make_snapshot(load(path, tolerant=True).config, {})
     explanation = explain_answer(snapshot, name, rrtype)
     return {**explanation.as_dict(), "text": explanation.lines()}
 
 
 def _from_server(path: str, name: Name, rrtype: int) -> dict[str, Any]:
-    from rrdns.cli import client
-
     try:
         return client.fetch_explanation(client.find_server(path), to_text(name), type_text(rrtype))
     except ControlError as error:

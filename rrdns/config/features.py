@@ -30,6 +30,16 @@ from rrdns.model.names import Name
 from rrdns.model.settings import Config
 from rrdns.model.sources import Source
 from rrdns.model.zones import Profile
+lazy from rrdns.features.alerts.config import alert_settings
+lazy from rrdns.features.cluster.config import cluster_settings
+lazy from rrdns.features.dane.config import TlsaReader
+lazy from rrdns.features.dnssec.config import lint_signatures, read_settings, still_signed
+lazy from rrdns.features.domain_sources.config import read_sources
+lazy from rrdns.features.mta_sts.config import announce, lost_names
+lazy from rrdns.features.peers.config import read_secret
+lazy from rrdns.features.primaries.config import given_names, read_intake, waiting_zones
+lazy from rrdns.features.secondaries.config import lint_transfers, read_keys, read_transfers
+lazy from rrdns.features.whole_zones.config import read_whole_zones
 
 # TSIG keys by their names in the configuration; the value is None for an invalid key.
 _TsigKeys = Mapping[str, TsigKey | None]
@@ -46,17 +56,11 @@ def read_sections(
     """Return `Config.sections`; `policies` is the result of `read_mta_sts`."""
     alerts, cluster, secret = ALERTS.default, CLUSTER.default, None
     if "alerts" in root.model_fields_set:
-        from rrdns.features.alerts.config import alert_settings
-
         alerts = alert_settings(report, root.alerts, config_path, world)
     if root.cluster is not None:
-        from rrdns.features.cluster.config import cluster_settings
-
         sends_alerts = alerts != ALERTS.default
         cluster = cluster_settings(report, root.cluster, config_path, sends_alerts=sends_alerts)
     if root.peers.secret_file is not None:
-        from rrdns.features.peers.config import read_secret
-
         secret = read_secret(report, files[root.peers.secret_file])
     peers = tuple(dict.fromkeys((*root.peers.servers, *root.other_servers)))
     place = report.at("peers", "servers") if root.peers.servers else report.at("other_servers")
@@ -80,8 +84,6 @@ def read_tlsa(
     """Return the RDATA of a host's TLSA records; `path` is the key's path in the configuration."""
     if not items:
         return ()
-    from rrdns.features.dane.config import TlsaReader
-
     return TlsaReader(report, files, key_digest).read(path, items)
 
 
@@ -91,8 +93,6 @@ def read_mta_sts(
     """Return the MTA-STS policies by profile, and add their records to `profiles` and `zones`."""
     if all(profile.mta_sts is None for profile in root.profiles.values()):
         return {}
-    from rrdns.features.mta_sts.config import announce
-
     return announce(report, root.profiles, profiles, zones)
 
 
@@ -100,8 +100,6 @@ def lost_mta_sts_names(old: Config, new: Config) -> list[str]:
     """Return a warning for each profile whose MTA-STS names a reload removes."""
     if not POLICIES.of(old):
         return []
-    from rrdns.features.mta_sts.config import lost_names
-
     return list(lost_names(old, new))
 
 
@@ -109,8 +107,6 @@ def read_domain_sources(report: Report, root: RootModel, directory: str) -> tupl
     """Return the domain lists that come from SQL, URLs, commands or the API."""
     if all(getattr(entry, key) is None for entry in root.domains for key in entry.kinds()):
         return ()
-    from rrdns.features.domain_sources.config import read_sources
-
     return read_sources(report, root.domains, directory)
 
 
@@ -123,8 +119,6 @@ def read_signed(
     """Return the zones and profiles to sign, and errors for those that would become unsigned."""
     if not signed_before and not _requests_signing(root):
         return (), []
-    from rrdns.features.dnssec.config import still_signed
-
     return still_signed(report, root, zones, signed_before)
 
 
@@ -135,8 +129,6 @@ def read_dnssec(
     default_keys = None if state_directory is None else posixpath.join(state_directory, "keys")
     if "dnssec" not in root.model_fields_set and not _requests_signing(root):
         return DnssecSettings(keys=default_keys)
-    from rrdns.features.dnssec.config import read_settings
-
     return read_settings(report, root, directory, default_keys)
 
 
@@ -154,8 +146,6 @@ def lint_signature_lifetime(
 ) -> None:
     """Warn if a secondary could go on serving signatures after they have expired."""
     if signed:
-        from rrdns.features.dnssec.config import lint_signatures
-
         lint_signatures(report, settings, contents, signed)
 
 
@@ -163,8 +153,6 @@ def read_tsig_keys(report: Report, root: RootModel, files: Mapping[str, SourceFi
     """Return the keys of `transfers.keys`."""
     if not root.transfers.keys:
         return {}
-    from rrdns.features.secondaries.config import read_keys
-
     return read_keys(report, root.transfers, files)
 
 
@@ -178,8 +166,6 @@ def read_secondaries(
     """Return the settings of the sections `transfers` and `acme`, or None if they are unused."""
     if "transfers" not in root.model_fields_set and root.acme is None:
         return None
-    from rrdns.features.secondaries.config import lint_transfers, read_transfers
-
     transfers = read_transfers(report, root.transfers, root.acme, keys)
     lint_transfers(report, transfers, world, zones)
     return transfers
@@ -200,8 +186,6 @@ def read_primaries(
     if not any(entry.primaries or entry.catalog is not None for entry in root.domains):
         limits = root.transfers
         return PrimarySettings((), limits.max_records, limits.max_octets, limits.timeout)
-    from rrdns.features.primaries.config import read_intake
-
     return read_intake(report, root, keys, taken, listed)
 
 
@@ -219,14 +203,10 @@ def read_hosted_zones(
     """Return the zones from `zone_files`, plus a placeholder for each zone to be transferred."""
     if not primaries.feeds and all(entry.zone_files is None for entry in root.domains):
         return HostedZones()
-    from rrdns.features.whole_zones.config import read_whole_zones
-
     if not primaries.feeds:
         return read_whole_zones(
             report, root, files, profiles, signed, taken, listed, earlier
         ).result()
-    from rrdns.features.primaries.config import given_names, waiting_zones
-
     taken = {**taken, **given_names(primaries)}
     zones = read_whole_zones(report, root, files, profiles, signed, taken, listed, earlier)
     for zone in waiting_zones(primaries.feeds, profiles):

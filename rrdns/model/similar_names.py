@@ -1,13 +1,11 @@
 """Recognises misspelled names, and finds "did you mean" suggestions for them."""
 
 from collections.abc import Collection, Iterable
+lazy from difflib import SequenceMatcher, get_close_matches
 
 
 def near_names(word: str, names: Iterable[str], count: int = 1, likeness: float = 0.6) -> list[str]:
     """Return the names most similar to `word`, best first; `likeness` is a cutoff from 0 to 1."""
-    # Imported late: most configurations do not need it.
-    from difflib import get_close_matches
-
     return get_close_matches(word, [*names], count, likeness)
 
 
@@ -24,8 +22,6 @@ def _has_another_word(name: str, host: str) -> bool:
 
     The names of unrelated providers can be alike as a whole, because both have `mx1` and `com`.
     """
-    from difflib import SequenceMatcher
-
     written, meant = name.split(".")[:-2], host.split(".")[:-2]
     new = "".join(label for label in written if label not in meant)
     old = "".join(label for label in meant if label not in written)

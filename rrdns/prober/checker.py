@@ -30,6 +30,7 @@ from rrdns.prober.messages import (
 from rrdns.prober.scheduler import Scheduler
 from rrdns.process.descriptors import allow
 from rrdns.process.signals import ignore_signals
+lazy from rrdns.process.privileges import become
 
 _log = logging.getLogger("rrdns.health")
 
@@ -90,9 +91,6 @@ class Checker:
     def _watch(self, request: Watch) -> None:
         logging.getLogger().setLevel(request.level)
         if request.user is not None:
-            # Imported late: only a server that was started as root has to drop privileges.
-            from rrdns.process.privileges import become
-
             become(request.user, directories=(), readable=())
         self._scheduler.set_concurrency(_allowed_concurrency(request))
         self._scheduler.set_targets(request.targets, request.states, request.used_by)

@@ -13,6 +13,7 @@ from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import suppress
 from functools import partial
 from typing import Any
+lazy import asyncio
 
 # At this niceness, background work still gets a tenth of a busy core. It must not starve, because
 # the event loop waits while it holds the GIL.
@@ -59,9 +60,6 @@ async def run_in_thread[**P, T](work: Callable[P, T], *args: P.args, **kwargs: P
 
     While no thread can be started, the call waits, as it would for a disk that hangs.
     """
-    # Imported late: CLI commands use this module without an event loop.
-    import asyncio
-
     start = partial(_try_to_start, partial(work, *args, **kwargs))
     if (future := start()) is None:
         if not _waiting:

@@ -18,6 +18,10 @@ from rrdns.server.miss_scheduler import MissScheduler
 from rrdns.server.sockets import BoundSockets
 from rrdns.server.tcp import TcpServer
 from rrdns.table.table import Table
+lazy from rrdns.executor._native import NativeTable
+lazy from rrdns.server.native_tcp import NativeTcpServer
+lazy from rrdns.server.native_udp import NativeUdpLoop, native_limits
+lazy from rrdns.server.udp import UdpLoop
 
 _log = logging.getLogger("rrdns.server")
 
@@ -58,8 +62,6 @@ class PythonKind:
         self, udp: socket.socket, bound: BoundSockets, table: Table, limits: Limits, stagger: int
     ) -> Loop:
         """Create a Python UDP loop, not yet started."""
-        from rrdns.server.udp import UdpLoop
-
         return UdpLoop(udp, bound, table, limits, stagger)
 
     def serve_misses(self, loops: Sequence[Any]) -> Callable[[], None]:  # noqa: ARG002
@@ -82,36 +84,26 @@ class NativeKind:
 
     def make_ready(self, table: Table) -> None:
         """Convert a table in advance, in any thread, so that the next `prepare` is fast."""
-        from rrdns.executor._native import NativeTable
-
         self._ready = NativeTable(table, self._previous)
 
     def prepare(self, table: Table) -> Any:
         """Convert a table to C structures, sharing unchanged data with the previous one."""
-        from rrdns.executor._native import NativeTable
-
         self._previous = NativeTable(table, self._ready or self._previous)
         self._ready = None
         return self._previous
 
     def limits(self, limits: Limits) -> Any:
         """Convert the rate limits for the compiled loops, which share the token buckets."""
-        from rrdns.server.native_udp import native_limits
-
         return native_limits(limits)
 
     def tcp(self, limits: Limits, table: Any, stagger: int, threads: int) -> TcpServer:
         """Create a TCP server, not yet started, that runs compiled loops in `threads` threads."""
-        from rrdns.server.native_tcp import NativeTcpServer
-
         return NativeTcpServer(limits, table, stagger, threads)
 
     def loop(
         self, udp: socket.socket, bound: BoundSockets, table: Any, limits: Any, stagger: int
     ) -> Loop:
         """Create a compiled UDP loop, not yet started."""
-        from rrdns.server.native_udp import NativeUdpLoop
-
         return NativeUdpLoop(udp, bound, table, limits, stagger)
 
     def serve_misses(self, loops: Sequence[Any]) -> Callable[[], None]:

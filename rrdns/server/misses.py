@@ -7,7 +7,6 @@ from collections.abc import Callable, Iterator
 from dataclasses import replace
 from functools import partial
 from itertools import chain
-from typing import TYPE_CHECKING
 
 from rrdns.dns.chaos import PEER_NAME
 from rrdns.dns.lookup import Rotation
@@ -19,11 +18,9 @@ from rrdns.model.rrtypes import BADVERS, NOERROR, REFUSED, SERVFAIL, type_label
 from rrdns.model.snapshot import Snapshot
 from rrdns.server.refusal_log import Refusals
 from rrdns.table.table import SLOTS, Table
-
-if TYPE_CHECKING:
-    from rrdns.features.acme.updates import Update
-    from rrdns.features.dnssec.on_demand_signing import OnDemandSigner
-    from rrdns.features.secondaries.requests import Answer, Report
+lazy from rrdns.features.acme.updates import Update
+lazy from rrdns.features.dnssec.on_demand_signing import OnDemandSigner
+lazy from rrdns.features.secondaries.requests import Answer, Report, answer, concerns, updated
 
 # A deferred reply: call it with a send function, which gets the reply once it is ready.
 Later = Callable[[Callable[[bytes], None]], None]
@@ -84,7 +81,7 @@ class Misses:
     def adopt(self, table: Table) -> None:
         """Answer from this table's snapshot from now on."""
         self.snapshot = table.snapshot
-        self._on_demand = _on_demand_signer(table) if table.snapshot.signed else None
+        self._on_demand = OnDemandSigner(table) if table.snapshot.signed else None
 
     def answer(
         self, packet: bytes, slot: int, client: bytes = bytes(4), cookie_time: int = 0
@@ -152,8 +149,6 @@ class Misses:
     def _update(
         self, response: Answer, query: Query, asker: Asker, send: Callable[[bytes], None]
     ) -> None:
-        from rrdns.features.secondaries.requests import updated
-
         update, chain, snapshot = response.update, response.chain, self.snapshot
         assert update is not None and chain is not None  # noqa: S101, PT018
 
@@ -168,8 +163,6 @@ class Misses:
             self.on_update(update, reply)
 
     def _answer_secondary(self, packet: bytes, query: Query, asker: Asker) -> bytes | None:
-        from rrdns.features.secondaries.requests import answer
-
         response = answer(
             packet,
             query,
@@ -226,18 +219,10 @@ class Misses:
             _log.exception("event=answer_failed: please report it packet=%s", packet.hex())
 
 
-def _on_demand_signer(table: Table) -> OnDemandSigner:
-    from rrdns.features.dnssec.on_demand_signing import OnDemandSigner
-
-    return OnDemandSigner(table)
-
-
 def _is_about_transfers(query: Query, snapshot: Snapshot, client: bytes) -> bool:
     """Return whether a query is for the transfer code, such as AXFR, NOTIFY or one with TSIG."""
     if snapshot.transfers is None and not snapshot.feeds:
         return False
-    from rrdns.features.secondaries.requests import concerns
-
     return concerns(query, snapshot, client)
 
 

@@ -3,12 +3,9 @@
 import ipaddress
 import logging
 import time
-from typing import TYPE_CHECKING
 
 from rrdns.model.names import Name, to_text
-
-if TYPE_CHECKING:
-    from rrdns.features.secondaries.requests import Report
+lazy from rrdns.features.secondaries.requests import Report
 
 _log = logging.getLogger("rrdns.server")
 

@@ -13,6 +13,7 @@ from rrdns.model.errors import RrdnsError
 from rrdns.model.texts import in_utf_8
 from rrdns.store.accepted import UNREADABLE, AcceptedArchive, AcceptedFile
 from rrdns.store.lists import kept_list
+lazy from rrdns.features.whole_zones.replacing import with_last_good
 
 
 def with_kept_zones(loaded: LoadResult) -> LoadResult:
@@ -20,8 +21,6 @@ def with_kept_zones(loaded: LoadResult) -> LoadResult:
 
     The copies are loaded with the current profiles.
     """
-    from rrdns.features.whole_zones.replacing import with_last_good
-
     path, state = loaded.config.path, loaded.config.server.state_directory
     broken = loaded.broken_zones
     shown = {str(Path(file).absolute()): file for file in broken}

@@ -5,7 +5,6 @@ import contextlib
 import logging
 from collections.abc import Callable, Iterable
 from dataclasses import replace
-from typing import TYPE_CHECKING
 
 from rrdns.model.names import Name
 from rrdns.model.settings import Config, Limits
@@ -20,10 +19,8 @@ from rrdns.service.publisher import Publisher
 from rrdns.service.sockets import Sockets
 from rrdns.table.table import SLOTS, Table
 from rrdns.web.troubles import Trouble, TroubleKind
-
-if TYPE_CHECKING:
-    from rrdns.features.acme.updates import Update
-    from rrdns.features.secondaries.requests import Report
+lazy from rrdns.features.acme.updates import Update
+lazy from rrdns.features.secondaries.requests import Report
 
 _log = logging.getLogger("rrdns")
 

@@ -10,7 +10,7 @@ import socket
 from collections.abc import Awaitable, Callable, Collection, Coroutine, Iterator
 from contextlib import AsyncExitStack
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from rrdns.dns.client.own_addresses import is_absent
 from rrdns.model.errors import StartError
@@ -26,11 +26,12 @@ from rrdns.service.publisher import Publisher
 from rrdns.web.concerns import Concern, Level
 from rrdns.web.feature_status import FeatureStatus
 from rrdns.web.sockets import bind_tcp, bind_unix, tcp_endpoint
-
-if TYPE_CHECKING:
-    from rrdns.web.backend import Backend
-    from rrdns.web.connections import Connections
-    from rrdns.web.control_api import Control
+lazy from rrdns.service.web_backend import PageBackend
+lazy from rrdns.web.app import make_app
+lazy from rrdns.web.backend import Backend
+lazy from rrdns.web.connections import Bounds, Connections, serve
+lazy from rrdns.web.control_api import Control, add_control_routes
+lazy from rrdns.web.host_header import known_hosts
 
 _log = logging.getLogger("rrdns")
 
@@ -194,11 +195,6 @@ class Pages(Component):
 
     async def _serve(self, sock: socket.socket) -> Connections:
         await run_in_thread(_import_application)
-        from rrdns.service.web_backend import PageBackend
-        from rrdns.web.app import make_app
-        from rrdns.web.connections import Bounds, serve
-        from rrdns.web.host_header import known_hosts
-
         app = make_app(PageBackend(self._backend, self._main))
         return await serve(sock, known_hosts(self._names, app), Bounds())
 
@@ -240,10 +236,6 @@ class ControlSocket(Component):
 
     async def _serve(self, sock: socket.socket) -> Connections:
         await run_in_thread(_import_application)
-        from rrdns.web.app import make_app
-        from rrdns.web.connections import serve
-        from rrdns.web.control_api import add_control_routes
-
         app = make_app(self._backend, control=True)
         add_control_routes(app, self._backend)
         return await serve(sock, app)

@@ -31,6 +31,8 @@ from rrdns.table.templates import (
     types_at,
 )
 from rrdns.table.variants import answer_counts, bodies_of, turned_entry
+lazy from rrdns.features.dnssec.table_domains import presigned_node, without_soa
+lazy from rrdns.features.dnssec.table_proofs import alone_signed, signed_entry, signed_node
 
 # How many of a host's address orders are sampled from the responder: the first number is for a new
 # host, the second for a host that is already in the table.
@@ -117,8 +119,6 @@ def _profile(snapshot: Snapshot, profile: Profile) -> Node:
     node, signed = profile_node(profile), snapshot.signed.get(profile.name)
     if signed is None:
         return node
-    from rrdns.features.dnssec.table_domains import presigned_node, without_soa
-
     node = replace(node, signed=presigned_node(profile, signed, node))
     # Only its address tells such a secondary from a resolver, and it needs the signatures' serial.
     return without_soa(node) if _has_keyless_secondary(snapshot) else node
@@ -176,8 +176,6 @@ def _updated_node(
         entry = _entry(snapshot, host, rrtype, number)
     signed = node.signed
     if signed is not None and (zone := _zone_of(snapshot, host)) is not None:
-        from rrdns.features.dnssec.table_proofs import alone_signed, signed_entry
-
         alone = alone_signed(snapshot, zone, snapshot.signed[zone.apex])
         twin = signed_entry(alone, zone, host, rrtype, entry)
         signed = replace(signed, entries={**signed.entries, key: twin})
@@ -355,8 +353,6 @@ def _node(
     node, signed = Node(entries, nodata, branch), snapshot.signed.get(zone.apex)
     if signed is None:
         return node
-    from rrdns.features.dnssec.table_proofs import signed_node
-
     return replace(
         node, signed=signed_node(snapshot, zone, signed, name, node, with_denial=not is_lean)
     )

@@ -6,7 +6,6 @@ in slices and let the event loop do other work in between. `connections.py` read
 
 import asyncio
 from functools import cached_property
-from typing import TYPE_CHECKING
 
 from rrdns.features.table import FEATURES
 from rrdns.web import history
@@ -19,9 +18,7 @@ from rrdns.web.replies import Reply, error_reply, json_reply, page_reply, text_r
 from rrdns.web.routes import Request, Routes
 from rrdns.web.status import hosts, nodes, summary
 from rrdns.web.view import View
-
-if TYPE_CHECKING:
-    from rrdns.web.exposition import Exposition
+lazy from rrdns.web.exposition import Exposition
 
 _FEATURE_ROUTES = [feature.module("routes") for feature in FEATURES if feature.has_routes]
 
@@ -53,9 +50,6 @@ class _Pages:
 
     @cached_property
     def _exposition(self) -> Exposition:
-        # Imported late, so that prometheus_client is loaded only if metrics are requested.
-        from rrdns.web.exposition import Exposition
-
         return Exposition()
 
     async def _view(self) -> View:

@@ -3,14 +3,12 @@
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from functools import cached_property
-from typing import TYPE_CHECKING
+
+lazy from prometheus_client.core import Metric
 
 from rrdns.model.conditions import Condition
 from rrdns.web.feature_status import FeatureMetric, MetricKind
 from rrdns.web.view import TargetUse, View, conditions
-
-if TYPE_CHECKING:
-    from prometheus_client.core import Metric
 
 TARGET = ("node", "role", "address", "port")
 
@@ -45,8 +43,6 @@ class Family:
 
     def metric(self, rows: Rows) -> Metric:
         """Return this family as a prometheus_client metric with the given samples."""
-        from prometheus_client.core import Metric
-
         suffix = {"counter": "_total", "info": "_info", "gauge": ""}[self.kind]
         metric = Metric(self.name.removesuffix(suffix), self.documentation, self.kind)
         for labels, value in rows:

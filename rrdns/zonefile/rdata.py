@@ -11,6 +11,7 @@ from rrdns.model.names import Name
 from rrdns.model.rrtypes import AAAA, META_TYPES, A, type_text
 from rrdns.zonefile.common_rdata import plain_rdata
 from rrdns.zonefile.rare_rdata import LOOSE, rare_rdata
+lazy from rrdns.zonefile.any_rdata import any_text, encode_label, read_any
 
 # A record must fit into one message, beside the header, the question, its owner name and a TSIG.
 _MAX_BYTES = 0xFF00
@@ -24,8 +25,6 @@ _DOTS = re.compile("(?<!\\\\)[.\u3002\uff0e\uff61]")
 def name_from_text(text: str, origin: Name | None) -> Name:
     """Return the wire form of a name as a zone file writes it; raises ValueError."""
     if not text.isascii():
-        from rrdns.zonefile.any_rdata import encode_label
-
         try:
             text = ".".join(encode_label(label).decode() for label in _DOTS.split(text))
         except Exception as error:
@@ -59,8 +58,6 @@ def read_rdata(rrtype: int, text: str, origin: Name) -> bytes:
         plain = rare_rdata(rrtype, text.split(), lambda name: name_from_text(name, origin))
         if plain is not None:
             return plain
-    from rrdns.zonefile.any_rdata import read_any
-
     try:
         rdata = read_any(rrtype, text, origin)
     except Exception:
@@ -74,8 +71,6 @@ def read_rdata(rrtype: int, text: str, origin: Name) -> bytes:
 
 def rdata_text(rrtype: int, rdata: bytes) -> str:
     """Return RDATA in presentation format; malformed data in RFC 3597's hexadecimal form."""
-    from rrdns.zonefile.any_rdata import any_text
-
     try:
         return any_text(rrtype, rdata)
     except Exception:
@@ -83,8 +78,6 @@ def rdata_text(rrtype: int, rdata: bytes) -> str:
 
 
 def _is_whole(rrtype: int, rdata: bytes) -> bool:
-    from rrdns.zonefile.any_rdata import any_text
-
     try:
         any_text(rrtype, rdata)
     except Exception:

@@ -1,14 +1,10 @@
 """Parses the file of additional records that a configured zone names with its key `file`."""
 
-from typing import TYPE_CHECKING
-
 from rrdns.model import names
 from rrdns.model.errors import Problem, Severity
 from rrdns.model.names import Name
 from rrdns.model.rrtypes import MX
-
-if TYPE_CHECKING:
-    from rrdns.zonefile.reader import FileRRset
+lazy from rrdns.zonefile.reader import FileRRset, read_zone
 
 
 def parse_zone_file(
@@ -22,9 +18,6 @@ def parse_zone_file(
     All `problems` from `read_zone` become errors, even warnings; its `remarks` stay warnings.
     `$INCLUDE` and `$GENERATE` are not allowed.
     """
-    # Imported late, because most configurations have no records file.
-    from rrdns.zonefile.reader import read_zone
-
     found = read_zone(data, file, origin, default_ttl_seconds=default_ttl_seconds)
     problems = [
         Problem(each.file, each.line, each.column, each.path, each.message)

@@ -2,7 +2,6 @@
 
 import posixpath
 from importlib.util import find_spec
-from typing import TYPE_CHECKING
 
 from rrdns.config import urls
 from rrdns.config.hostnames import absolute
@@ -12,9 +11,7 @@ from rrdns.features.alerts.schema import AlertsModel
 from rrdns.model.extras import not_installed
 from rrdns.model.names import suffix_offsets
 from rrdns.model.rrtypes import MX
-
-if TYPE_CHECKING:
-    from rrdns.config.lint import ServedNames
+lazy from rrdns.config.lint import ServedNames
 
 
 def _is_filtered(recipient: str, world: ServedNames) -> bool:

@@ -8,6 +8,7 @@ from urllib.parse import unquote
 from rrdns.features.alerts.model import AlertSettings
 from rrdns.features.domain_sources.fetcher import FailureReason, FetchError, read_secret
 from rrdns.features.domain_sources.http_headers import read_headers
+lazy from rrdns.features.alerts.apprise_sender import url_problem
 
 # In an Apprise URL, "#name" after a space may be a chat channel.
 _COMMENT = re.compile(r"^#.*|\s+#(\s.*)?$")
@@ -49,8 +50,6 @@ def file_problems(settings: AlertSettings) -> list[str]:
 
 
 def _check_apprise_urls(file: str) -> None:
-    from rrdns.features.alerts.apprise_sender import url_problem
-
     problems = ((line, url_problem(url)) for line, url in read_urls(file).items())
     if text := "; ".join(f"{file}, line {line}: {why}" for line, why in problems if why):
         raise FetchError(FailureReason.LOCAL, text)

@@ -11,6 +11,8 @@ from pathlib import Path
 from typing import Any
 
 import click
+lazy from rich.console import Console
+lazy from rich.progress import Progress
 
 from rrdns.cli.options import EXIT_INTERRUPTED, CustomerName, config_option, print_error
 from rrdns.cli.terminal import for_colours
@@ -202,9 +204,6 @@ def _progress(stack: contextlib.ExitStack, total: int, done: int) -> Callable[[]
     """Show a progress bar on a terminal; return a function that advances it by one domain."""
     if total < 2 or not sys.stderr.isatty():
         return lambda: None
-    from rich.console import Console
-    from rich.progress import Progress
-
     console = Console(file=for_colours(sys.stderr))
     progress = stack.enter_context(Progress(console=console, transient=True))
     task = progress.add_task("auditing", total=total, completed=done)

@@ -2,12 +2,9 @@
 
 from dataclasses import asdict
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 from rrdns.store.json_files import restored, write_json
-
-if TYPE_CHECKING:
-    from rrdns.features.audit.report import Report
+lazy from rrdns.features.audit.report import Report
 
 
 class AuditFile:
@@ -22,7 +19,5 @@ class AuditFile:
 
     def load(self) -> Report | None:
         """Return the last audit, None if there is none or the file is broken."""
-        from rrdns.features.audit.report import Report
-
         # Release 0.8.0 saved no count of `mta-sts-unreadable`.
         return restored(self.path, lambda found: Report(**found).with_all_counts())

@@ -8,6 +8,7 @@ from rrdns.web.feature_status import FeatureMetric
 from rrdns.web.html_table import html_table, message_html, state_html
 from rrdns.web.status_page import CSS, digest
 from rrdns.web.words import age_text
+lazy from rrdns.features.audit.codes import Code
 
 if TYPE_CHECKING:
     from rrdns.features.audit.report import Report
@@ -84,8 +85,6 @@ def _state(audit: Audit, now: float) -> str:
 
 
 def _counts(counts: Mapping[str, int]) -> Iterator[str]:
-    from rrdns.features.audit.codes import Code
-
     yield '<dl class="facts">'
     for code, count in counts.items():
         severity = Code(code).severity
@@ -121,8 +120,6 @@ def metrics(report: Report | None = None) -> tuple[FeatureMetric, ...]:
     """Return the metrics of the last complete audit."""
     counts, completed = [], []
     if report is not None:
-        from rrdns.features.audit.codes import Code
-
         counts = [((str(code),), report.counts.get(code, 0)) for code in Code]
         completed = [((), report.completed_at)]
     return (

@@ -12,6 +12,7 @@ from rrdns.features.dnssec.keys import TAGS, Key, Timing
 from rrdns.features.dnssec.timestamps import from_stamp
 from rrdns.model.names import Name, from_text
 from rrdns.model.texts import in_utf_8
+lazy from rrdns.features.dnssec.key_pairs import read_pem
 
 KSK, ZSK = 257, 256
 _PROTOCOL = 3
@@ -105,8 +106,6 @@ def import_key(data: bytes, owner: Name, flags: int, timing: Timing) -> Key:
     Raises ValueError.
     """
     if b"-----BEGIN" in in_utf_8(data):
-        from rrdns.features.dnssec.key_pairs import read_pem
-
         return Key(owner, flags, *read_pem(in_utf_8(data)), timing)
     found = _private_fields(_text(data))
     algorithm = _algorithm(found)

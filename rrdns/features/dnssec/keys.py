@@ -8,14 +8,11 @@ import base64
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field, fields
 from functools import cached_property
-from typing import TYPE_CHECKING
 
 from rrdns.features.dnssec.algorithms import MNEMONICS
 from rrdns.features.dnssec.timestamps import stamp
 from rrdns.model.names import Name, labels, to_text
-
-if TYPE_CHECKING:
-    from rrdns.features.dnssec.key_pairs import Pair
+lazy from rrdns.features.dnssec.key_pairs import Pair, open_pair, public_key_bytes
 
 _SECURE_ENTRY_POINT = 0x0001
 _PROTOCOL = 3
@@ -77,15 +74,11 @@ class Key:
     @cached_property
     def pair(self) -> Pair:
         """The private key as an object of the `cryptography` library."""
-        from rrdns.features.dnssec.key_pairs import open_pair
-
         return open_pair(self.algorithm, self.private)
 
     @cached_property
     def dnskey(self) -> bytes:
         """The RDATA of its DNSKEY record (RFC 4034, section 2.1)."""
-        from rrdns.features.dnssec.key_pairs import public_key_bytes
-
         start = self.flags.to_bytes(2, "big") + bytes([_PROTOCOL, self.algorithm])
         return start + public_key_bytes(self.pair)
 

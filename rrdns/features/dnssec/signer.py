@@ -15,6 +15,7 @@ from rrdns.model.canonical import canonical_rdata
 from rrdns.model.names import ROOT, WILDCARD, Name, Prefix, labels
 from rrdns.model.rrtypes import CDNSKEY, CDS, CLASS_IN, DNSKEY
 from rrdns.model.zones import RRset
+lazy from rrdns.features.dnssec.key_pairs import signing
 
 STEP_SECONDS = 3600
 # The size of a signer's cache of signed RRsets. It is cleared when full.
@@ -240,8 +241,6 @@ class _Draft:
 
         In the RDATA, `apex` is a placeholder for any apex of `size_bytes` bytes.
         """
-        from rrdns.features.dnssec.key_pairs import signing
-
         head = struct.pack("!HHI", rrset.rrtype, CLASS_IN, rrset.ttl_seconds)
         # The signed data begins with the signer's name, which is the apex.
         text = [apex]

@@ -10,6 +10,7 @@ from rrdns.web.feature_status import FeatureMetric, FeatureStatus
 from rrdns.web.html_table import html_table, message_html, state_html
 from rrdns.web.metric_family import Rows
 from rrdns.web.words import age_text
+lazy from rrdns.features.dnssec.rollover import ParentState
 
 
 class SignedView(NamedTuple):
@@ -45,8 +46,6 @@ def _table(signed: SignedView, unix_now: float) -> Iterator[str]:
     """Yield the table of the status page; nothing without signed zones."""
     if not signed.zones:
         return
-    from rrdns.features.dnssec.rollover import ParentState
-
     styles = {"not asked": ("soft", "not checked"), "foreign": ("down", "matches no key")}
     rows = []
     for zone in signed.zones:
@@ -64,8 +63,6 @@ def _table(signed: SignedView, unix_now: float) -> Iterator[str]:
 def _parent_ds(signed: SignedView) -> Rows:
     if not signed.zones:
         return
-    from rrdns.features.dnssec.rollover import ParentState
-
     for zone in signed.zones:
         for state in ParentState:
             yield (zone["zone"], str(state)), zone["parent"]["state"] == state

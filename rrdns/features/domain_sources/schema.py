@@ -12,6 +12,7 @@ from rrdns.config.fields import read_by
 from rrdns.config.scalars import BOOLEAN
 from rrdns.config.schema import DomainsModel
 from rrdns.config.schema_reader import Read, WrapValidator, accepts, reshapes
+lazy from rrdns.features.domain_sources.config import api_domains
 
 
 class _LazyModel:
@@ -48,8 +49,6 @@ def _kind(module: str, name: str) -> Any:
 
 @accepts(BOOLEAN)
 def _api_domains(value: Tree) -> object:
-    from rrdns.features.domain_sources.config import api_domains
-
     return api_domains(value)
 
 

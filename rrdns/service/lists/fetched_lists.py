@@ -7,7 +7,7 @@ from collections.abc import Container, Mapping
 from contextlib import AsyncExitStack
 from dataclasses import replace
 from functools import partial
-from typing import TYPE_CHECKING, NamedTuple
+from typing import NamedTuple
 
 from rrdns.config.lists.claims import Lists, contested, overruled
 from rrdns.config.lists.name_validation import note_contested, read_texts
@@ -27,10 +27,8 @@ from rrdns.service.publisher import Publisher
 from rrdns.service.subdomains import without_subdomains
 from rrdns.web.routes import CLIENT_HAS_LEFT
 from rrdns.web.view import ReloadResult
-
-if TYPE_CHECKING:
-    from rrdns.features.domain_sources.fetcher import Texts
-    from rrdns.features.domain_sources.polling import ListSource
+lazy from rrdns.features.domain_sources.fetcher import Texts, parse_list
+lazy from rrdns.features.domain_sources.polling import ListSource
 
 _log = logging.getLogger("rrdns.sources")
 
@@ -67,8 +65,6 @@ class FetchedLists(Component):
         """Start fetching the domain sources of this configuration, and stop fetching all others."""
         if not config.sources.others and not self._following:
             return
-        from rrdns.features.domain_sources.polling import ListSource
-
         wanted = {source.name: source for source in config.sources.others if source.name != API}
         for name, following in list(self._following.items()):
             if wanted.get(name) != following.source:
@@ -102,8 +98,6 @@ class FetchedLists(Component):
 
     async def _take(self, source: Source, texts: Texts) -> str | None:
         """Apply a fetched list; return the reason if it is held back."""
-        from rrdns.features.domain_sources.fetcher import parse_list
-
         await self.first.may_take.wait()
         name, config = source.name, self._publisher.config
         old = self._domain_lists.contents.get(name, NO_DOMAINS)

@@ -7,14 +7,11 @@ import asyncio
 import time
 from collections.abc import Mapping
 from contextlib import AsyncExitStack, suppress
-from typing import TYPE_CHECKING
 
 from rrdns.model.settings import Config
 from rrdns.service.component import Component
 from rrdns.service.publisher import Publisher
-
-if TYPE_CHECKING:
-    from rrdns.features.domain_sources.polling import ListSource
+lazy from rrdns.features.domain_sources.polling import ListSource
 
 # Startup waits for the first domain lists for at most _SECONDS, the same limit as for the first
 # round of health checks, which runs concurrently. On a busy machine, it waits at least
