@@ -62,7 +62,7 @@ def commands(fence: Fence) -> list[str]:
     return [line for line in lines if line]
 
 
-ALL = [fence for page in PAGES for fence in fences(page)]
+ALL = [*fences(page) for page in PAGES]
 
 
 def of(language: str, *words: str) -> list[Fence]:

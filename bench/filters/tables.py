@@ -23,7 +23,7 @@ def section(run: Run, plan: Plan) -> Section:
     excluded = {name: result.excluded for name, result in counted.items() if result.excluded}
     broken = {n: r for n, r in counted.items() if n not in excluded and SETUPS[n].broken}
     working = {n: r for n, r in counted.items() if n not in excluded and not SETUPS[n].broken}
-    present = {server for result in results.values() for server in result.servers}
+    present = {*result.servers for result in results.values()}
     servers = [server for server in SERVERS if server.name in present]
     names = [server.name for server in servers]
 

@@ -20,10 +20,7 @@ _SERVICE_USER = "rrdns"
 def read_later(config: Config) -> list[str]:
     """Return the secret files and commands that the server opens on demand, not at startup."""
     files = [
-        file
-        for source in config.sources.others
-        if isinstance(source.origin, Kind)
-        for file in source.origin.files
+        *source.origin.files for source in config.sources.others if isinstance(source.origin, Kind)
     ]
     alerts, cluster = ALERTS.of(config), CLUSTER.of(config)
     files += [each for each in alerts.command[:1] if "/" in each]

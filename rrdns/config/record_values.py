@@ -238,7 +238,7 @@ def _of_mapping(mnemonic: str, value: dict[str, Tree], apex: Apex) -> str:
     if mnemonic not in _SHAPES:
         raise ValueError(f"the value of {mnemonic} must be text, not a mapping")
     fields = _SHAPES[mnemonic]
-    known = [key for field in fields for key in field.keys]
+    known = [*field.keys for field in fields]
     for key in value:
         if key not in known:
             raise ValueError(

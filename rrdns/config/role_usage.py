@@ -26,7 +26,7 @@ def check_usage(
         pools, names = {node.pool for node in members}, {node.name for node in members}
         tier = max((node.tier for node in members), default=0)
         # A node with entirely different roles, such as a backup MX, is kept apart on purpose.
-        of_members = {role for node in members for role in node.roles}
+        of_members = {*node.roles for node in members}
         similar = [node for node in nodes if not node.roles or of_members.intersection(node.roles)]
         missing = [
             node.name

@@ -34,7 +34,7 @@ def assess(checks: Checks, *, was_pending: bool, must_pass: bool) -> Assessment:
     """
     fast = checks.get(CheckKind.FAST, UNCHECKED)
     down = [check for check in checks.values() if check.verdict is Verdict.DOWN]
-    results = [result for check in down for result in _failed_results(check)]
+    results = [*_failed_results(check) for check in down]
     is_awaited = not down and any(check.is_awaited for check in checks.values())
     is_pending = was_pending and (must_pass or is_awaited)
     if down:

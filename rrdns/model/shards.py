@@ -81,7 +81,7 @@ def differing[Key, Value](old: Mapping[Key, Value], new: Mapping[Key, Value]) ->
     if old is new:
         return []
     if isinstance(old, Shards) and isinstance(new, Shards) and old.mask == new.mask:
-        return [key for parts in _changed_shards(old, new) for key in _differing(*parts)]
+        return [*_differing(*parts) for parts in _changed_shards(old, new)]
     return _differing(old, new)
 
 

@@ -167,7 +167,7 @@ def without(networks: Iterable[Network], removed: Iterable[Network]) -> list[Net
     """Return the parts of `networks` that are outside all of `removed`."""
     remaining = list(networks)
     for hole in removed:
-        remaining = [part for network in remaining for part in _outside(network, hole)]
+        remaining = [*_outside(network, hole) for network in remaining]
     return remaining
 
 

@@ -131,7 +131,7 @@ class Checker:
 
 def _allowed_concurrency(request: Watch) -> int:
     """Raise the limit of open files; return how many probes of each kind fit within it."""
-    kinds = {kind for target in request.targets for kind in target.settings.intervals}
+    kinds = {*target.settings.intervals for target in request.targets}
     reserved = _OTHER_FILES + (CheckKind.COMMAND in kinds) * MAX_COMMANDS * _FILES_PER_COMMAND
     connecting_kinds = max(1, len(kinds - {CheckKind.COMMAND}))
     files = allow(request.concurrency * connecting_kinds + reserved)

@@ -437,7 +437,7 @@ class Apprise:
         text = "; ".join(one.cause for one in failures.values())
         detail = "; ".join(one.detail for one in failures.values() if one.detail)
         deferred = [digest for digest, one in failures.items() if not one.is_final]
-        delivered = {each for one in failures.values() for each in one.delivered}
+        delivered = {*one.delivered for one in failures.values()}
         if deferred != digests or delivered.difference(message.get(DELIVERED_RECIPIENTS, ())):
             text = f"only some recipients were notified: {text}"
             raise PartialDeliveryError(text, deferred, detail, sorted(delivered))

@@ -150,7 +150,7 @@ def _advice(host: Host, results: list[AddressResult], ages: Ages) -> str:
     """
     name = to_text(host.name)
     age = {record: ages.get((name, tlsa_text(record)), -1.0) for record in host.tlsa}
-    used = {record for shown in results for record in shown.records}
+    used = {*shown.records for shown in results}
     unused = [record for record in host.tlsa if record not in used]
     if not unused:
         return "before you deploy the new key, add its TLSA record and wait for two TTLs"

@@ -24,9 +24,7 @@ def lasting(keys: Sequence[Key], now: int) -> tuple[Key, ...]:
         # Activate the key now: signing early is harmless, but without a key nothing is served.
         timing = replace(early.timing, publish=0, activate=0)
         return tuple(replace(key, timing=timing) if key is early else key for key in keys)
-    needed = [
-        key for is_entry in (True, False) for key in _needed(_alike(keys, is_entry, now), now)
-    ]
+    needed = [*_needed(_alike(keys, is_entry, now), now) for is_entry in (True, False)]
     return tuple(_endless(key) if key in needed else key for key in keys)
 
 

@@ -141,7 +141,7 @@ class SqlFetcher(Fetcher):
         query = _SOME.replace("QUERY", inner.replace("%", "%%"))
         with connected(self._url(), CONNECT_SECONDS) as connection:
             texts = self._rows(connection, query, names)
-        lines = {line for text in texts.values() for line in text.decode().splitlines()}
+        lines = {*text.decode().splitlines() for text in texts.values()}
         return texts if lines.issuperset(names) else None
 
     def _rows(self, connection: Connection, query: str, some: Sequence[str] = ()) -> Texts:

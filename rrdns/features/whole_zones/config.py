@@ -164,7 +164,7 @@ def read_whole_zones(
             )
         elif not count and not unread.failed:
             report.warning(place, "there is no such file: did an export fail?")
-    report.problems += first_remarks([each for about in result.warnings.values() for each in about])
+    report.problems += first_remarks([*about for about in result.warnings.values()])
     result.notes = first_remarks(result.notes)
     return result
 

@@ -42,7 +42,7 @@ def with_subdomain_zones(config: Config, before: Config | None = None) -> Config
         or not have_same_blocks(before.domains, domains)
     ):
         parents = set(_enclosing(config, domains.parents()))
-        cuts = {cut for apex in parents for cut in foreign_cuts(config, apex)}
+        cuts = {*foreign_cuts(config, apex) for apex in parents}
         hiding = _hiding(config, parents, listed_within(domains, cuts))
     else:
         names = [name for name, _, _ in differences(DomainMap.of(before.domains), domains)]
