@@ -55,7 +55,6 @@ class DemoNode:
         self.filter = FilterState.WORKING
         self._addresses = addresses
         self._servers: list[asyncio.Server] = []
-        self._writers: set[asyncio.StreamWriter] = set()
 
     async def open(self) -> None:
         """Listen on all addresses; does nothing if already listening. Raises OSError."""
@@ -86,12 +85,10 @@ class DemoNode:
         """Stop listening and abort all connections."""
         for server in self._servers:
             server.close()
+            server.abort_clients()
         self._servers = []
-        for writer in self._writers:
-            writer.transport.abort()
 
     async def _talk(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        self._writers.add(writer)
         try:
             writer.write(f"220 {self.name} demo ESMTP\r\n".encode())
             has_recipient = False
@@ -114,7 +111,6 @@ class DemoNode:
             # The peer has reset the connection, or sent an overlong line.
             pass
         finally:
-            self._writers.discard(writer)
             writer.close()
 
     async def _scan_message(self, reader: asyncio.StreamReader) -> str:
