@@ -5,7 +5,6 @@ There is a step for each expected reply. A deeper check adds rows to the table o
 
 from collections.abc import Mapping
 from enum import Enum, auto
-from types import MappingProxyType
 from typing import Final
 
 from rrdns.model.targets import Check, Reason
@@ -136,6 +135,6 @@ TO_MESSAGE: Final[Table] = {
     (Step.MESSAGE, 4): Reason.BUSY,
     (Step.MESSAGE, 5): Reason.OK,
 }
-TABLES: Final[Mapping[Check, Table]] = MappingProxyType(
+TABLES: Final[Mapping[Check, Table]] = frozendict(
     {Check.BANNER: _BANNER, Check.EHLO: _EHLO, Check.STARTTLS: _STARTTLS, Check.RCPT: _RCPT}
 )

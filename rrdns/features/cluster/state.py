@@ -2,7 +2,6 @@
 
 import time
 from collections.abc import Iterator, Mapping
-from types import MappingProxyType
 from typing import NamedTuple
 
 from rrdns.features.cluster.model import Quorum
@@ -31,7 +30,7 @@ class Cluster(NamedTuple):
     since: Mapping[TargetKey, float]
     name_taken: bool
     alert_senders: frozenset[str] = frozenset()
-    left: Mapping[str, float] = MappingProxyType({})
+    left: Mapping[str, float] = frozendict()
     why: str | None = None
     sent_alerts: frozenset[str] = frozenset()
 

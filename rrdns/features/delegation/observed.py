@@ -1,7 +1,6 @@
 """The public DNS data of a zone and of an MX name, as plain values that `queries.py` collects."""
 
 from collections.abc import Mapping, Set
-from types import MappingProxyType
 from typing import NamedTuple
 
 from rrdns.model.names import Name
@@ -67,7 +66,7 @@ class ObservedZone(NamedTuple):
 
     parent: Parent
     servers: tuple[Server, ...] = ()
-    without_address: Mapping[Name, Resolution] = MappingProxyType({})
+    without_address: Mapping[Name, Resolution] = frozendict()
     aliases: tuple[Name, ...] = ()
 
 

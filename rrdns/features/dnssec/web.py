@@ -3,7 +3,6 @@
 from collections.abc import Iterator, Mapping, Sequence
 from functools import partial
 from html import escape
-from types import MappingProxyType
 from typing import Any, NamedTuple
 
 from rrdns.web.feature_status import FeatureMetric, FeatureStatus
@@ -24,7 +23,7 @@ class SignedView(NamedTuple):
     zones: Sequence[Mapping[str, Any]] = ()
     signatures: int = 0
     failures: int = 0
-    pending: Mapping[str, int] = MappingProxyType({})
+    pending: Mapping[str, int] = frozendict()
 
 
 _UNSIGNED = SignedView()
