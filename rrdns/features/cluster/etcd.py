@@ -8,6 +8,7 @@ import asyncio
 import contextlib
 from collections.abc import AsyncIterator, Awaitable, Callable, Mapping, Sequence
 from functools import partial
+from itertools import batched
 from pathlib import Path
 from typing import Any, NamedTuple
 from urllib.parse import urlsplit
@@ -158,8 +159,7 @@ class Etcd:
             )
             for key, value in values.items()
         ]
-        for start in range(0, len(operations), _MAX_OPERATIONS):
-            part = operations[start : start + _MAX_OPERATIONS]
+        for part in batched(operations, _MAX_OPERATIONS):
             await self._call(self._kv.Txn, rpc.TxnRequest(success=part))
 
     async def replace(self, key: str, value: bytes, revision: int, lease: int = 0) -> Item | None:

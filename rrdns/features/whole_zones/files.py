@@ -6,6 +6,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
+from itertools import batched
 from pathlib import Path
 from typing import NamedTuple
 
@@ -86,8 +87,7 @@ class ZoneFiles:
         if active := self.earlier.apexes:
             # If two files hold the same zone, the first wins, so the active files come first.
             files.sort(key=lambda file: file not in active)
-        for start in range(0, len(files), _AT_ONCE):
-            some = files[start : start + _AT_ONCE]
+        for some in batched(files, _AT_ONCE):
             self._reader.read_ahead([file for file in some if file not in same])
             for file in some:
                 if file in same:
