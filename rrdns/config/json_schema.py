@@ -4,7 +4,6 @@ The result must accept every valid file, whether the validator parses YAML 1.1 o
 more: rules that span several keys, and the syntax of names and addresses, are left to the reader.
 """
 
-from types import UnionType
 from typing import Annotated, Any, Union, get_args, get_origin
 
 from rrdns.config.scalars import TEXT
@@ -45,7 +44,7 @@ def _of_type(annotation: Any, definitions: dict[str, JsonSchema]) -> JsonSchema:
     origin, arguments = get_origin(annotation), get_args(annotation)
     if origin is Annotated:
         return _of_validators(arguments[0], arguments[1:], definitions)
-    if origin in (Union, UnionType):
+    if origin is Union:
         return _or_null(_of_type(arguments[0], definitions))
     if origin in (list, tuple):
         return {"type": "array", "items": _of_type(arguments[0], definitions)}

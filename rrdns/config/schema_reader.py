@@ -6,7 +6,6 @@ of a tree are collected and raised together.
 """
 
 from collections.abc import Callable, Iterable, Mapping
-from types import UnionType
 from typing import Annotated, Any, ClassVar, NamedTuple, Self, Union, get_args, get_origin
 
 Read = Callable[[Any], Any]
@@ -212,7 +211,7 @@ def _reader(annotation: Any) -> Read:
         for each in validators:
             read = each.around(read)
         return read
-    if origin in (Union, UnionType):
+    if origin is Union:
         present = _reader(arguments[0])
         return lambda value: None if value is None else present(value)
     if origin in (list, tuple):

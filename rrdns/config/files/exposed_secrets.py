@@ -70,7 +70,7 @@ def _access_of_others(file: Path) -> str | None:
         path = file.resolve()
         mode = path.stat().st_mode
         is_reachable = all(parent.stat().st_mode & stat.S_IXOTH for parent in path.parents)
-    except OSError, RuntimeError, ValueError:
+    except OSError, ValueError:
         # Ignore an inaccessible file here: the code that reads the file reports the error.
         return None
     if not (is_reachable and stat.S_ISREG(mode) and mode & (stat.S_IROTH | stat.S_IWOTH)):

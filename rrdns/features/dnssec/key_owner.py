@@ -15,7 +15,7 @@ def advice(owner: Path | str, keys: Path) -> str:
     """Return the advice to give a key file or directory to a user, or to a directory's owner."""
     argument = f"--reference={owner}" if isinstance(owner, Path) else owner
     # If root copied a directory, its files belong to root too. With -R, chown follows no symlink.
-    return f"run {shlex.join(['chown', '-R', argument, os.path.realpath(keys)])}"
+    return f"run {shlex.join(['chown', '-R', argument, str(keys.resolve())])}"
 
 
 def advice_in_server(keys: Path) -> str:
@@ -31,7 +31,7 @@ def advice_in_server(keys: Path) -> str:
         # another user may hold BIND's keys, and `chown -R` would miss the target of a link.
         if keys.is_file() and not keys.is_symlink() and keys.parent.stat().st_uid == os.geteuid():
             return advice(keys.parent.resolve(), keys.parent)
-    for parent in Path(os.path.realpath(keys)).parents:
+    for parent in keys.resolve().parents:
         with suppress(OSError):
             if parent.stat().st_uid == os.geteuid():
                 return advice(parent, keys)
