@@ -29,6 +29,7 @@ from rrdns.prober.messages import (
 )
 from rrdns.prober.scheduler import Scheduler
 from rrdns.process.descriptors import allow
+from rrdns.process.logs import traceback_text
 from rrdns.process.signals import ignore_signals
 lazy from rrdns.process.privileges import become
 
@@ -151,9 +152,7 @@ class _LogBuffer(logging.Handler):
 
 
 def _line(record: logging.LogRecord) -> Line:
-    exception = None
-    if record.exc_info:
-        exception = logging.Formatter().formatException(record.exc_info)
+    exception = traceback_text(record.exc_info) if record.exc_info else None
     return Line(record.name, record.levelno, record.created, record.getMessage(), exception)
 
 

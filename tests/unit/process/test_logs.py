@@ -4,6 +4,7 @@ import io
 import json
 import logging
 import os
+import subprocess
 import sys
 from collections.abc import Iterator
 from pathlib import Path
@@ -46,6 +47,22 @@ def test_a_record_stays_on_one_line_whatever_it_says() -> None:
     (line,) = stream.getvalue().splitlines()
     assert "\x1b" not in line
     assert 'broken\\nby\\x1b[31m a peer exception="Traceback' in line
+
+
+WITHOUT_DESCRIPTORS = """
+import logging, resource
+from rrdns.process import logs
+logs.set_up("info", "text")
+resource.setrlimit(resource.RLIMIT_NOFILE, (3, 3))
+logging.error("event=task_failed", exc_info=ValueError("the cause"))
+"""
+
+
+def test_an_exception_is_logged_although_no_file_can_be_opened() -> None:
+    command = [sys.executable, "-c", WITHOUT_DESCRIPTORS]
+    (line,) = subprocess.run(command, capture_output=True, text=True).stderr.splitlines()
+    assert "event=task_failed" in line
+    assert "the cause" in line
 
 
 def test_a_json_line_is_a_document_with_the_extras() -> None:
