@@ -18,7 +18,9 @@ def main() -> None:
 
         prepare_handshakes(os.environ)
     from rrdns.cli import main as run
+    from rrdns.process.trust_store import use_trust_store
 
+    use_trust_store(os.environ)
     run()
 
 

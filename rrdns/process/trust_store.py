@@ -1,0 +1,20 @@
+"""Makes OpenSSL trust this machine's CAs, whichever build of Python runs."""
+
+import os
+from collections.abc import MutableMapping, Sequence
+
+# The trusted CAs on Debian and Alpine, on Red Hat, and on SUSE.
+_STORES = (
+    "/etc/ssl/certs/ca-certificates.crt",
+    "/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem",
+    "/etc/ssl/ca-bundle.pem",
+)
+
+
+def use_trust_store(environment: MutableMapping[str, str], stores: Sequence[str] = _STORES) -> None:
+    """Point SSL_CERT_FILE at the machine's trust store, unless it is already set.
+
+    A Python that brings its own OpenSSL, such as conda-forge's, has its own list of CAs too.
+    """
+    if store := next(filter(os.path.isfile, stores), None):
+        environment.setdefault("SSL_CERT_FILE", store)
