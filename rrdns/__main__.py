@@ -6,17 +6,12 @@ import sys
 
 
 def main() -> None:
-    """Prepare the process (standard streams, signals, OpenSSL), then run the command line."""
+    """Prepare the process (standard streams, signals), then run the command line."""
     _open_standard_streams()
     if "serve" in sys.argv:
         # SIGHUP would terminate a server that is still starting, so block the signal until the
         # server is able to reload.
         signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGHUP])
-    if {"probe", "tlsa"} & set(sys.argv):
-        # Set OpenSSL's environment now: OpenSSL reads its configuration only once, on first use.
-        from rrdns.prober.openssl_config import prepare_handshakes
-
-        prepare_handshakes(os.environ)
     from rrdns.cli import main as run
     from rrdns.process.trust_store import use_trust_store
 

@@ -17,7 +17,6 @@ from typing import Final
 
 from rrdns.model.targets import Caution, CheckWarning, ProbeResult, Reason, Target
 from rrdns.model.texts import printable
-from rrdns.prober.openssl_config import prepare_handshakes
 from rrdns.prober.probe import Transcript, TranscriptLine
 
 MAX_COMMANDS: Final = 16
@@ -133,7 +132,7 @@ class _Plugin:
             self.pid = os.posix_spawnp(
                 arguments[0],
                 list(arguments),
-                _environment(),
+                os.environ,
                 file_actions=[
                     (os.POSIX_SPAWN_OPEN, 0, os.devnull, os.O_RDONLY, 0),
                     (os.POSIX_SPAWN_DUP2, stdout_write, 1),
@@ -180,13 +179,6 @@ def _pipe(reader: ExitStack, writer: ExitStack) -> tuple[int, int]:
     reader.callback(os.close, read_end)
     writer.callback(os.close, write_end)
     return read_end, write_end
-
-
-def _environment() -> dict[str, str]:
-    """Return this process's environment without the checker's own OpenSSL settings."""
-    own: dict[str, str] = {}
-    prepare_handshakes(own)
-    return {name: value for name, value in os.environ.items() if own.get(name) != value}
 
 
 def _lines(output: bytearray) -> tuple[str, ...]:

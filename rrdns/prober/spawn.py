@@ -1,6 +1,5 @@
 """Starts the process that checks the nodes."""
 
-import ctypes
 import gc
 import os
 import signal
@@ -11,7 +10,6 @@ from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 
-from rrdns.prober.openssl_config import PATH, VARIABLE, prepare_handshakes
 from rrdns.process.signals import SERVER_SIGNALS, blocking_signals
 
 _CHANNEL = 3
@@ -39,16 +37,8 @@ def fork_checker() -> CheckerProcess:
 
     Call only while this process has a single thread. Raises OSError.
     """
-    import _ssl
-
     from rrdns.prober.checker import run
 
-    try:
-        read_settings = ctypes.CDLL(_ssl.__file__).CONF_modules_load_file
-    except AttributeError:
-        # OpenSSL is linked statically, so a forked child cannot reload its configuration. Start a
-        # new interpreter instead.
-        return spawn_checker()
     gc.freeze()
     ours, theirs = socket.socketpair()
     with blocking_signals():
@@ -64,8 +54,6 @@ def fork_checker() -> CheckerProcess:
                     with suppress(OSError):
                         os.close(int(file.name))
             gc.enable()
-            if VARIABLE not in os.environ and not read_settings(os.fsencode(PATH), None, 0):
-                raise ChildProcessError(f"OpenSSL cannot read {PATH}")
             run(channel)
         except BaseException:
             traceback.print_exc()
@@ -75,14 +63,12 @@ def fork_checker() -> CheckerProcess:
 
 def spawn_checker() -> CheckerProcess:
     """Start a new checker process, without waiting for it to be ready. Raises OSError."""
-    environment = dict(os.environ)
-    prepare_handshakes(environment)
     ours, theirs = socket.socketpair()
     with theirs:
         pid = os.posix_spawn(
             sys.executable,
             [sys.executable, "-P", "-m", "rrdns.prober.checker", str(_CHANNEL)],
-            environment,
+            os.environ,
             file_actions=[(os.POSIX_SPAWN_DUP2, theirs.fileno(), _CHANNEL)],
             # Block these signals until the checker ignores them, or Ctrl-C would interrupt its
             # imports.

@@ -27,6 +27,9 @@ _STRONG: Final = "DEFAULT:!kDHE"
 # The ciphers of opportunistic TLS (RFC 7435), where old suites and short keys are better than plain
 # text.
 _ANY: Final = "ALL:!aNULL:!eNULL:!kDHE:!kPSK:!kSRP:@SECLEVEL=0"
+# Only elliptic curves: a finite field can cost half a second of CPU time, and a post-quantum key
+# share makes the ClientHello longer than a packet, which some firewalls and old nodes refuse.
+_GROUPS: Final = "X25519:P-256:X448:P-521:P-384"
 
 
 class TlsDialogue:
@@ -136,6 +139,7 @@ def _context(verify: bool, named: bool, _stamp: object) -> ssl.SSLContext:
     context.hostname_checks_common_name = False
     context.options |= ssl.OP_NO_RENEGOTIATION
     context.set_ciphers(_STRONG if verify else _ANY)
+    context.set_groups(_GROUPS)
     if verify:
         context.load_default_certs()
     else:

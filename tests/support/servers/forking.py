@@ -25,7 +25,7 @@ from contextlib import suppress
 from functools import cache
 from pathlib import Path
 
-from rrdns.prober.spawn import CheckerProcess, prepare_handshakes, spawn_checker
+from rrdns.prober.spawn import CheckerProcess, spawn_checker
 
 # The command lines with which tests start rrdns and an SMTP node.
 RRDNS = [sys.executable, "-m", "rrdns"]
@@ -166,18 +166,12 @@ def _origin():
 
 @cache
 def _origin_of_checkers():
-    return _Origin([_CHECKER], _environment_of_checkers())
-
-
-def _environment_of_checkers():
-    environment = dict(os.environ)
-    prepare_handshakes(environment)
-    return environment
+    return _Origin([_CHECKER], os.environ)
 
 
 def forked_checker():
     """Replace `spawn_checker` for a server that runs in the test's own process."""
-    origin, environment = _origin_of_checkers(), _environment_of_checkers()
+    origin, environment = _origin_of_checkers(), dict(os.environ)
     if origin.environment != _fixed(environment):
         return spawn_checker()
     ours, theirs = socket.socketpair()

@@ -14,7 +14,6 @@ from support.waiting import until
 from rrdns.model.targets import CommandSettings, ProbeSettings, Target
 from rrdns.prober import command_check
 from rrdns.prober.command_check import CommandRunner, check_command, expand_arguments
-from rrdns.prober.openssl_config import prepare_handshakes
 
 # A shell script that starts a background process, writes its PID to the file $0, and waits for it.
 HANGS = 'sleep 600 & echo $! >"$0.new"; mv "$0.new" "$0"; wait'
@@ -127,16 +126,13 @@ async def test_plugin_ends_when_the_checker_is_killed(tmp_path):
     await until(lambda: has_ended(pid_file.read_text()))
 
 
-async def test_plugin_inherits_neither_ignored_signals_nor_openssl_settings(monkeypatch):
-    environment = {"PATH": os.environ["PATH"]}
-    prepare_handshakes(environment)
-    monkeypatch.setattr(os, "environ", environment)
+async def test_plugin_inherits_no_ignored_signals():
     previous = signal.signal(signal.SIGTERM, signal.SIG_IGN)
     try:
-        result = await run('echo "<$OPENSSL_CONF>"; kill -TERM $$')
+        result = await run("kill -TERM $$")
     finally:
         signal.signal(signal.SIGTERM, previous)
-    assert (result.exit_code, result.output) == (None, ("<>",))
+    assert result.reason == "killed by signal 15"
 
 
 async def test_plugin_runs_on_a_python_that_cannot_spawn_a_session(monkeypatch):

@@ -30,7 +30,7 @@ from support.waiting import until
 from rrdns.model.targets import Check, ProbeResult, Reason, Target
 from rrdns.prober import tls
 from rrdns.prober.probe import TranscriptLine, probe
-from rrdns.smtp.dialogue import Event
+from rrdns.smtp.dialogue import Dialogue, Event
 
 STARTTLS = replace(PATIENT, check=Check.STARTTLS)
 
@@ -141,6 +141,13 @@ def test_no_suite_lets_the_node_choose_a_finite_field(verify: bool) -> None:
     assert "kx-dhe" not in {dict(suite)["kea"] for suite in suites}
 
 
+@pytest.mark.parametrize("verify", [False, True])
+def test_the_client_hello_fits_into_one_packet(verify: bool) -> None:
+    client = tls.open_tls(verify=verify, server_name="mx1.example.com")
+    client.start(Dialogue(Check.STARTTLS, "ns1.example.com", ""))
+    assert 0 < len(client.outgoing()) < 1200
+
+
 async def test_a_handshake_that_computes_long_holds_up_no_other_probe(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
@@ -178,7 +185,8 @@ async def asked_names(name: str | None) -> list[str | None]:
 
     result, _ = await ask(secured(make), name=name)
     assert result.ok
-    return asked
+    # The name comes twice if the machine's settings make the peer ask for another key share.
+    return list(dict.fromkeys(asked))
 
 
 async def test_the_name_sent_in_sni() -> None:
