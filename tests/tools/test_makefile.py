@@ -213,7 +213,7 @@ def test_the_newest_libraries_get_the_slow_tests_too(require_program) -> None:
 PYTHON_STUB = """\
 #!/bin/sh -e
 case $2 in
-  venv) mkdir -p "$3/bin"; cp "$0" "$3/bin/python"; touch "$3/pyvenv.cfg" ;;
+  venv) mkdir -p "$3/bin"; cp "$0" "$3/bin/python"; echo new >"$3/pyvenv.cfg" ;;
   pip) mkdir -p "${0%/bin/python}/lib/package$$" ;;
 esac
 """
@@ -228,26 +228,54 @@ exec install "$@"
 """
 
 
-@pytest.mark.parametrize("prefix_exists", [False, True])
-def test_install_creates_readable_files_under_a_strict_umask(
-    require_program, tmp_path, prefix_exists
-):
+@pytest.fixture
+def install(require_program, tmp_path) -> Callable[..., int]:
+    """Run `make install` into tmp_path/stage with the stubs above, and return its exit code."""
     python, stage = tmp_path / "python", tmp_path / "stage"
     for script, text in ((python, PYTHON_STUB), (tmp_path / "install", INSTALL_WRAPPER)):
         script.write_text(text)
         script.chmod(0o755)
+    variables = [f"DESTDIR={stage}", "PREFIX=/dns", f"PYTHON={python}", "WHEEL=rrdns.whl"]
+
+    def run(**environment: str) -> int:
+        return subprocess.run(
+            [require_program("make"), "install", *variables],
+            cwd=ROOT,
+            env={"PATH": f"{tmp_path}:{os.environ['PATH']}", **environment},
+            umask=0o027,
+            timeout=60,
+            check=False,
+        ).returncode
+
+    return run
+
+
+@pytest.fixture
+def installed(tmp_path) -> Path:
+    """The environment of an earlier installation, with another Python."""
+    environment = tmp_path / "stage/dns/.venv"
+    (environment / "bin").mkdir(parents=True)
+    (tmp_path / "python3.11").touch()
+    (environment / "bin/python").symlink_to(tmp_path / "python3.11")
+    (environment / "pyvenv.cfg").write_text("old")
+    return environment
+
+
+def test_install_replaces_the_python_of_an_earlier_installation(install, installed, tmp_path):
+    # preinst keeps a running server's files as hard links.
+    (tmp_path / "kept.cfg").hardlink_to(installed / "pyvenv.cfg")
+    assert install() == 0
+    assert not (installed / "bin/python").is_symlink()
+    assert (tmp_path / "kept.cfg").read_text() == "old"
+
+
+@pytest.mark.parametrize("prefix_exists", [False, True])
+def test_install_creates_readable_files_under_a_strict_umask(install, tmp_path, prefix_exists):
+    stage = tmp_path / "stage"
     if prefix_exists:
         (stage / "dns").mkdir(0o700, parents=True)
         (stage / "dns/secret").touch(0o600)
     private = set(stage.rglob("*"))
-    variables = [f"DESTDIR={stage}", "PREFIX=/dns", f"PYTHON={python}", "WHEEL=rrdns.whl"]
-    subprocess.run(
-        [require_program("make"), "install", *variables],
-        cwd=ROOT,
-        env={"PATH": f"{tmp_path}:{os.environ['PATH']}"},
-        umask=0o027,
-        timeout=60,
-        check=True,
-    )
+    assert install() == 0
     assert len(list(stage.glob("dns/.venv/lib/*"))) == 2
     assert {path for path in stage.rglob("*") if not path.lstat().st_mode & stat.S_IROTH} == private
