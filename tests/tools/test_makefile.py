@@ -212,9 +212,11 @@ def test_the_newest_libraries_get_the_slow_tests_too(require_program) -> None:
 # Replaces Python in `make install`. Like the real venv and pip, it creates files under the umask.
 PYTHON_STUB = """\
 #!/bin/sh -e
-case $2 in
-  venv) mkdir -p "$3/bin"; cp "$0" "$3/bin/python"; echo new >"$3/pyvenv.cfg" ;;
-  pip) mkdir -p "${0%/bin/python}/lib/package$$" ;;
+for last; do :; done
+case $* in
+  "-m venv"*) mkdir -p "$last/bin"; cp "$0" "$last/bin/python"; echo new >"$last/pyvenv.cfg" ;;
+  "-m pip"*"${PIP_FAILS:-never}"*) exit 1 ;;
+  "-m pip install"*) mkdir -p "${0%/bin/python}/lib/package$$" ;;
 esac
 """
 # Like the install of the Rust coreutils, this creates parent directories under the umask.
@@ -267,6 +269,14 @@ def test_install_replaces_the_python_of_an_earlier_installation(install, install
     assert install() == 0
     assert not (installed / "bin/python").is_symlink()
     assert (tmp_path / "kept.cfg").read_text() == "old"
+
+
+@pytest.mark.parametrize("unavailable", ["run.txt", "rrdns.whl"])
+def test_install_changes_nothing_unless_it_has_all_wheels(install, installed, unavailable):
+    before = set(installed.rglob("*"))
+    assert install(PIP_FAILS=unavailable) != 0
+    assert set(installed.rglob("*")) == before
+    assert (installed / "pyvenv.cfg").read_text() == "old"
 
 
 @pytest.mark.parametrize("prefix_exists", [False, True])
