@@ -214,6 +214,7 @@ PYTHON_STUB = """\
 #!/bin/sh -e
 for last; do :; done
 case $* in
+  *service_python.py*) echo "${UNUSABLE:-$0}"; [ -z "$UNUSABLE" ] ;;
   "-m venv"*) mkdir -p "$last/bin"; cp "$0" "$last/bin/python"; echo new >"$last/pyvenv.cfg" ;;
   "-m pip"*"${PIP_FAILS:-never}"*) exit 1 ;;
   "-m pip install"*) mkdir -p "${0%/bin/python}/lib/package$$" ;;
@@ -277,6 +278,13 @@ def test_install_changes_nothing_unless_it_has_all_wheels(install, installed, un
     assert install(PIP_FAILS=unavailable) != 0
     assert set(installed.rglob("*")) == before
     assert (installed / "pyvenv.cfg").read_text() == "old"
+
+
+def test_install_refuses_a_python_that_the_service_cannot_use(install, tmp_path, capfd):
+    assert install(UNUSABLE="the unit hides /home") != 0
+    (sentence,) = (line for line in capfd.readouterr().err.splitlines() if "***" not in line)
+    assert "because the unit hides /home: install Python 3.15 for all users" in sentence
+    assert not (tmp_path / "stage").exists()
 
 
 @pytest.mark.parametrize("prefix_exists", [False, True])
