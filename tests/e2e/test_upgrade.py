@@ -7,9 +7,9 @@ from importlib.util import find_spec
 from pathlib import Path
 
 import pytest
-from support.machines.building import run
+from support.machines.building import run, service_python
 from support.machines.debian import put
-from support.machines.programs import missing, require_program
+from support.machines.programs import require_program
 from support.machines.systemd import Machine, systemd_machine
 from support.servers.serving import start_node
 from support.waiting import wait_until
@@ -37,7 +37,7 @@ def build(directory: Path, version: int, source: Path = ROOT, *, checker: bool =
     """Return a small package with the real maintainer scripts and unit of a source tree."""
     tree = directory / f"rrdns-{version}"
     environment = tree / ENVIRONMENT
-    run(f"/usr/bin/{PYTHON}", "-m", "venv", "--without-pip", str(environment))
+    run(service_python(), "-m", "venv", "--without-pip", str(environment))
     packages = environment / "lib" / PYTHON / "site-packages"
     for package in (source / "rrdns", *(Path(find_spec(name).origin).parent for name in LIBRARIES)):
         shutil.copytree(package, packages / package.name, ignore=shutil.ignore_patterns("*.c"))
@@ -68,8 +68,6 @@ def build(directory: Path, version: int, source: Path = ROOT, *, checker: bool =
 def machine(tmp_path: Path) -> Iterator[Machine]:
     """A machine with systemd, on which the first version is installed and configured."""
     require_program("dpkg-deb")
-    if not Path("/usr/bin", PYTHON).exists():
-        missing(f"the libraries are for {PYTHON}, which is not in /usr/bin")
     with systemd_machine(tmp_path, Path("/")) as machine:
         machine.run("rm", "--force", "/usr/sbin/policy-rc.d")
         put(machine, build(tmp_path, 1))

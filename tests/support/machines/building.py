@@ -11,6 +11,8 @@ from importlib.metadata import files
 from pathlib import Path
 from typing import NamedTuple
 
+from support.machines.programs import missing
+
 ROOT = Path(__file__).parents[3]
 _LANGUAGE = re.compile(r"pygments/lexers/(?!__init__|_mapping)")
 # A sitecustomize.py, run at each Python start, that makes new virtual environments use our pip.
@@ -39,6 +41,16 @@ def run(*command: str, **words: str) -> str:
     )
     assert done.returncode == 0, done.stdout + done.stderr
     return done.stdout + done.stderr
+
+
+def service_python() -> str:
+    """Return the path of the tests' Python; skip the test if a service could not use it."""
+    python = Path(sys.executable).resolve()
+    command = [python, "-I", ROOT / "deploy/service_python.py", sysconfig.get_python_version()]
+    done = subprocess.run(command, capture_output=True, text=True, check=False, timeout=60)
+    if done.returncode != 0:
+        missing(f"a service cannot use {python}: {done.stdout.strip()}")
+    return str(python)
 
 
 class Installed(NamedTuple):

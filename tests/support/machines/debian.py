@@ -13,6 +13,7 @@ from support.machines.building import run
 from support.machines.systemd import Machine
 
 NEEDRESTART = "/etc/needrestart/conf.d/rrdns.conf"
+_PYTHON = "/usr/lib/rrdns/.venv/bin/python3"
 _AUDITED = '{"domain": "customer.test", "findings": []}'
 _EXCHANGE = Exchange(10, from_text("mx1.example.com"))
 _MX = f"c00c000f000100000e10{len(_EXCHANGE.name) + 2:04x}000a{_EXCHANGE.name.hex()}"
@@ -75,14 +76,13 @@ def audit_at_start(machine: Machine) -> None:
     """Make the service audit a domain as soon as it starts, not after the usual minute."""
     machine.path("/srv/resolver.py").write_text(_RESOLVING)
     listening = f"--socket-property=ListenDatagram={_RESOLVER}"
-    machine.run("systemd-run", listening, "/usr/bin/python3", "/srv/resolver.py")
+    machine.run("systemd-run", listening, _PYTHON, "/srv/resolver.py")
     subjects = Expected((_EXCHANGE,), frozenset({_EXCHANGE.name})), [from_text("customer.test")]
     request = pickle.dumps(SurveySettings(_RESOLVER, 100.0)) + pickle.dumps(subjects)
     machine.path("/srv/subjects").write_bytes(request)
     machine.path("/srv/survey.py").write_text(_SURVEY)
     machine.path(_SERVICE).mkdir()
-    python = "/usr/lib/rrdns/.venv/bin/python3 -P"
-    command = f"/bin/sh -c '{python} /srv/survey.py </srv/subjects'"
+    command = f"/bin/sh -c '{_PYTHON} -P /srv/survey.py </srv/subjects'"
     machine.path(f"{_SERVICE}/audit.conf").write_text(f"[Service]\nExecStartPost={command}\n")
 
 

@@ -148,7 +148,7 @@ def require_compiler() -> str:
     """Return the path of the C compiler; skip the test if it or the Python headers are missing."""
     compiler = require_program("cc")
     if not Path(sysconfig.get_path("include"), "Python.h").exists():
-        missing("Python.h is not installed here: apt-get install libc6-dev python3-dev")
+        missing("Python.h is not installed here: install the headers of this Python")
     return compiler
 
 
