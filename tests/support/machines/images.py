@@ -7,12 +7,14 @@ import ast
 import json
 import os
 import platform
+import shutil
 import ssl
 import subprocess
 import sys
 from pathlib import Path
 from typing import Any
 
+from support.machines.building import service_python
 from support.machines.environment import for_downloads
 from support.machines.programs import missing, require_program
 
@@ -45,10 +47,16 @@ def _bootstrap(root: Path) -> None:
     mirror = next((uri for uri in sources if uri.startswith("http")), None)
     if mirror is None:
         missing(f"apt has no HTTP mirror for the release {release!r}")
+    python = Path(service_python())
     options = ("--variant=minbase", f"--include={_PYTHON}")
     _output(require_program("debootstrap"), *options, release, str(root), mirror)
     for archive in root.glob("var/cache/apt/archives/*.deb"):
         archive.unlink()
+    # Unless the tests run on Debian's Python, the image gets a copy of theirs, at the same path.
+    if not python.is_relative_to("/usr/bin"):
+        prefix = python.parents[1]
+        shutil.copytree(prefix, root / prefix.relative_to("/"), symlinks=True, dirs_exist_ok=True)
+        (root / "usr/local/sbin/python3").symlink_to(python)
 
 
 def _pip_settings() -> dict[str, str]:
@@ -88,7 +96,7 @@ class Buildah:
             environment["PIP_CERT"] = _CERTIFICATES
         # Compile without optimization, which takes a fifth of the time.
         environment["RRDNS_NATIVE_FLAGS"] = "-O0"
-        environment["PATH"] = "/usr/sbin:/usr/bin:/sbin:/bin"
+        environment["PATH"] = "/usr/local/sbin:/usr/sbin:/usr/bin:/sbin:/bin"
         self("config", *(f"--env={key}={value}" for key, value in environment.items()), container)
         self("commit", "--rm", container, name)
 
