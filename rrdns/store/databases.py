@@ -5,7 +5,7 @@ from contextlib import closing, contextmanager
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from rrdns.store.files import sync_directory
+from rrdns.store.files import is_missing, sync_directory
 from rrdns.store.guard import guard
 
 if TYPE_CHECKING:
@@ -42,7 +42,7 @@ def transaction(path: Path, tables: Sequence[str], version: int) -> Iterator[sql
 
     with guard(path).writing(verify):
         # Build a new database under a temporary name, so that a crash does not leave an empty one.
-        target = path if path.exists() else path.with_suffix(".tmp")
+        target = path.with_suffix(".tmp") if is_missing(path) else path
         if target != path:
             target.unlink(missing_ok=True)
         try:

@@ -55,6 +55,18 @@ def sync_directory(directory: Path) -> None:
         os.close(descriptor)
 
 
+def is_missing(path: Path) -> bool:
+    """Return whether a file is known to be absent.
+
+    `Path.exists` is also false if a directory is closed or the disk fails.
+    """
+    try:
+        path.stat()
+    except OSError as error:
+        return error.errno in (errno.ENOENT, errno.ENOTDIR)
+    return False
+
+
 def set_aside(path: Path, unix_now: float) -> Path:
     """Rename a file to NAME.bad-TIME and return the new path; raises OSError."""
     stamp = time.strftime("%Y%m%dT%H%M%SZ", time.gmtime(unix_now))

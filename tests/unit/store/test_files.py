@@ -6,8 +6,9 @@ import sys
 from pathlib import Path
 
 import pytest
+from support.machines.failing_stat import failing_stat
 
-from rrdns.store.files import replace_file, set_aside
+from rrdns.store.files import is_missing, replace_file, set_aside
 
 NOW = 1_764_000_000.0
 
@@ -120,3 +121,13 @@ def test_files_that_are_set_aside_do_not_replace_each_other(tmp_path: Path) -> N
     ]
     assert [copy.read_text() for copy in found] == ["one", "two", "three"]
     assert not path.exists()
+
+
+def test_only_a_file_that_is_known_to_be_absent_is_missing(tmp_path: Path) -> None:
+    file = tmp_path / "file"
+    assert is_missing(file)
+    with failing_stat(errno.EACCES, file):
+        assert not is_missing(file)
+    file.touch()
+    assert not is_missing(file)
+    assert is_missing(file / "below")

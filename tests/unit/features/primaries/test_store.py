@@ -1,11 +1,13 @@
 """Tests the SQLite file that stores transferred zones."""
 
+import errno
 import sqlite3
 from contextlib import closing
 from pathlib import Path
 from shutil import copy
 
 import pytest
+from support.machines.failing_stat import failing_stat
 
 from rrdns.features.primaries.store import PrimariesFile
 
@@ -57,3 +59,11 @@ def test_a_file_of_another_format_is_not_read(tmp_path: Path) -> None:
 def test_an_unwritable_disk_is_reported(tmp_path: Path) -> None:
     with pytest.raises(OSError, match="unable to open"):
         PrimariesFile(tmp_path / "missing").save({SHOP: (5.0, b"one")}, {}, ())
+
+
+def test_a_file_whose_status_cannot_be_read_is_not_replaced_by_a_new_one(tmp_path: Path) -> None:
+    file = PrimariesFile(tmp_path)
+    file.save({SHOP: (5.0, b"one")}, {}, ())
+    with failing_stat(errno.EIO, file.path):
+        file.save({BANK: (6.0, b"two")}, {}, ())
+    assert set(PrimariesFile(tmp_path).load()) == {SHOP, BANK}
