@@ -31,7 +31,7 @@ def plan(document: Mapping[str, Any]) -> dict[str, list[str]]:
         EVERYTHING: ["pyproject.toml", "--all-extras"],
         "run.txt": ["pyproject.toml"],
         **{f"run-{extra}.txt": ["pyproject.toml", f"--extra={extra}"] for extra in extras},
-        **{f"{group}.txt": [f"--group={group}"] for group in ("build", "fuzz", "lock")},
+        **{f"{group}.txt": [f"--group={group}"] for group in ("build", "lock")},
     }
 
 

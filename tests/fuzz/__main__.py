@@ -1,7 +1,7 @@
 """`make fuzz`: look for an input that breaks an invariant, for SECONDS.
 
-With atheris, the fuzzing is coverage-guided. Without it (not every platform has it), the seeds are
-mutated at random.
+The seeds are mutated at random. If you have installed atheris, coverage guides the fuzzing instead,
+but it has no wheel for Python 3.15, so `make fuzz` does not install it.
 """
 
 import random
@@ -79,7 +79,7 @@ def main() -> None:
     try:
         import atheris  # noqa: F401
     except ImportError:
-        sys.stdout.write("atheris is not installed: trying mutations at random\n")
+        sys.stdout.write("atheris is not installed: mutating at random, not guided by coverage\n")
         _unguided(seconds)
     else:
         _guided(seconds)
