@@ -23,13 +23,21 @@ MAX_HANDSHAKE_BYTES: Final = 32 * 1024
 _OTHER_NAME: Final = 62
 _READ_BYTES: Final = 16 * 1024
 # Finite-field Diffie-Hellman is excluded: the node could choose parameters that are very slow.
-_STRONG: Final = "DEFAULT:!kDHE"
+_STRONG: Final = "DEFAULT:!kDHE:@SECLEVEL=2"
 # The ciphers of opportunistic TLS (RFC 7435), where old suites and short keys are better than plain
 # text.
 _ANY: Final = "ALL:!aNULL:!eNULL:!kDHE:!kPSK:!kSRP:@SECLEVEL=0"
 # Only elliptic curves: a finite field can cost half a second of CPU time, and a post-quantum key
 # share makes the ClientHello longer than a packet, which some firewalls and old nodes refuse.
 _GROUPS: Final = "X25519:P-256:X448:P-521:P-384"
+# A check must accept what senders accept, however strict this machine's openssl.cnf is. So these
+# are set too. With `verify`, the security level excludes SHA-1.
+_SUITES: Final = "TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256:TLS_AES_128_GCM_SHA256"
+_SIGNATURES: Final = (
+    "ECDSA+SHA256:ECDSA+SHA384:ECDSA+SHA512:ed25519:ed448:rsa_pss_pss_sha256:rsa_pss_pss_sha384"
+    ":rsa_pss_pss_sha512:RSA-PSS+SHA256:RSA-PSS+SHA384:RSA-PSS+SHA512:RSA+SHA256:RSA+SHA384"
+    ":RSA+SHA512:ECDSA+SHA1:RSA+SHA1"
+)
 
 
 class TlsDialogue:
@@ -140,6 +148,10 @@ def _context(verify: bool, named: bool, _stamp: object) -> ssl.SSLContext:
     context.options |= ssl.OP_NO_RENEGOTIATION
     context.set_ciphers(_STRONG if verify else _ANY)
     context.set_groups(_GROUPS)
+    context.set_ciphersuites(_SUITES)
+    # An OpenSSL that lacks one of them refuses the list, and keeps its own.
+    with suppress(ssl.SSLError):
+        context.set_server_sigalgs(_SIGNATURES)
     if verify:
         context.load_default_certs()
     else:

@@ -3,6 +3,8 @@
 import asyncio
 import os
 import ssl
+import subprocess
+import sys
 import threading
 from dataclasses import replace
 from pathlib import Path
@@ -146,6 +148,37 @@ def test_the_client_hello_fits_into_one_packet(verify: bool) -> None:
     client = tls.open_tls(verify=verify, server_name="mx1.example.com")
     client.start(Dialogue(Check.STARTTLS, "ns1.example.com", ""))
     assert 0 < len(client.outgoing()) < 1200
+
+
+STRICT = """\
+openssl_conf = machine
+[machine]
+ssl_conf = protocols
+[protocols]
+system_default = handshake
+[handshake]
+MinProtocol = TLSv1.3
+CipherString = DEFAULT:@SECLEVEL=3
+Ciphersuites = TLS_AES_256_GCM_SHA384
+Groups = P-384
+SignatureAlgorithms = ECDSA+SHA384
+"""
+HELLO_SIZES = """\
+from rrdns.prober.tls import open_tls
+for verify in False, True:
+    client = open_tls(verify=verify, server_name=None)
+    client.start(None)
+    print(len(client.outgoing().rstrip(bytes(1))))
+"""
+
+
+def test_the_machine_s_settings_do_not_narrow_the_client_hello(tmp_path: Path) -> None:
+    def sizes(settings: str) -> bytes:
+        (tmp_path / "openssl.cnf").write_text(settings)
+        environment = {**os.environ, "OPENSSL_CONF": str(tmp_path / "openssl.cnf")}
+        return subprocess.check_output([sys.executable, "-c", HELLO_SIZES], env=environment)
+
+    assert sizes(STRICT) == sizes("")
 
 
 async def test_a_handshake_that_computes_long_holds_up_no_other_probe(
