@@ -1,6 +1,7 @@
 """Which Python the service can use, and by which path."""
 
 import stat
+import subprocess
 import sys
 import tempfile
 from collections.abc import Iterator
@@ -59,6 +60,19 @@ def test_a_link_is_recorded_unless_it_leads_to_the_distribution(root: Path, monk
     (root / "python3").symlink_to("/usr/bin/python3.99")
     monkeypatch.setattr(sys, "_base_executable", f"{root}/python3")
     assert stable_path() == Path("/usr/bin/python3.99")
+
+
+def test_only_make_follows_a_link_in_a_hidden_directory(tmp_path: Path) -> None:
+    def verdict(python: Path, *options: str) -> tuple[int, str]:
+        command = [python, "-I", service_python.__file__, RELEASE, *options]
+        done = subprocess.run(command, capture_output=True, text=True, check=False)
+        return done.returncode, done.stdout
+
+    real, link = Path(sys.executable).resolve(), tmp_path / "python"
+    link.symlink_to(real)
+    tmp_path.chmod(0o700)
+    assert verdict(link, "--follow") == verdict(real)
+    assert verdict(link)[0] == 1
 
 
 def test_another_version_and_an_incomplete_build_are_refused(monkeypatch) -> None:
