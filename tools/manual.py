@@ -22,7 +22,8 @@ CHANGELOG = ROOT / "CHANGELOG.md"
 _SUMMARY = "authoritative DNS server for mail-filter clusters"
 _ENVIRONMENT = {
     "RRDNS_CONFIG": "The configuration file to use if `-c` is not given.",
-    "SSL_CERT_FILE": "The CA certificates that `health.verify` trusts, instead of the system's.",
+    "SSL_CERT_FILE, SSL_CERT_DIR": "The CA certificates that `health.verify` trusts, instead of"
+    " the system's bundle and directory.",
     "NO_COLOR": "If set, `rrdns status` uses no colours.",
     "NOTIFY_SOCKET, LISTEN_PID, LISTEN_FDS": "Set by systemd, for readiness notification and socket"
     " activation.",

@@ -9,12 +9,15 @@ _STORES = (
     "/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem",
     "/etc/ssl/ca-bundle.pem",
 )
+# A CA may be only here, and it stays trusted beside the operator's own SSL_CERT_FILE.
+_DIRECTORY = "/etc/ssl/certs"
 
 
 def use_trust_store(environment: MutableMapping[str, str], stores: Sequence[str] = _STORES) -> None:
-    """Point SSL_CERT_FILE at the machine's trust store, unless it is already set.
+    """Point SSL_CERT_FILE and SSL_CERT_DIR at the machine's trust store, unless they are set.
 
     A Python that brings its own OpenSSL, such as conda-forge's, has its own list of CAs too.
     """
     if store := next(filter(os.path.isfile, stores), None):
         environment.setdefault("SSL_CERT_FILE", store)
+    environment.setdefault("SSL_CERT_DIR", _DIRECTORY)
