@@ -18,6 +18,7 @@ from typing import Final
 from rrdns.model.targets import Caution, CheckWarning, ProbeResult, Reason, Target
 from rrdns.model.texts import printable
 from rrdns.prober.probe import Transcript, TranscriptLine
+from rrdns.process.trust_store import for_commands
 
 MAX_COMMANDS: Final = 16
 _MAX_OUTPUT_BYTES: Final = 4096
@@ -132,7 +133,7 @@ class _Plugin:
             self.pid = os.posix_spawnp(
                 arguments[0],
                 list(arguments),
-                os.environ,
+                for_commands(os.environ),
                 file_actions=[
                     (os.POSIX_SPAWN_OPEN, 0, os.devnull, os.O_RDONLY, 0),
                     (os.POSIX_SPAWN_DUP2, stdout_write, 1),

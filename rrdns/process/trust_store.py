@@ -1,7 +1,7 @@
 """Makes OpenSSL trust this machine's CAs, whichever build of Python runs."""
 
 import os
-from collections.abc import MutableMapping, Sequence
+from collections.abc import Mapping, MutableMapping, Sequence
 
 # The trusted CAs on Debian and Alpine, on Red Hat, and on SUSE.
 _STORES = (
@@ -21,3 +21,8 @@ def use_trust_store(environment: MutableMapping[str, str], stores: Sequence[str]
     if store := next(filter(os.path.isfile, stores), None):
         environment.setdefault("SSL_CERT_FILE", store)
     environment.setdefault("SSL_CERT_DIR", _DIRECTORY)
+
+
+def for_commands(environment: Mapping[str, str]) -> dict[str, str]:
+    """Omit our SSL_CERT_DIR, beside which Debian 12's curl ignores the operator's SSL_CERT_FILE."""
+    return dict(environment.items() - {("SSL_CERT_DIR", _DIRECTORY)})

@@ -126,6 +126,12 @@ async def test_plugin_ends_when_the_checker_is_killed(tmp_path):
     await until(lambda: has_ended(pid_file.read_text()))
 
 
+async def test_plugin_does_not_inherit_our_directory_of_cas(monkeypatch):
+    monkeypatch.setenv("SSL_CERT_FILE", "ca.pem")
+    monkeypatch.setenv("SSL_CERT_DIR", "/etc/ssl/certs")
+    assert (await run("echo $SSL_CERT_FILE$SSL_CERT_DIR")).output == ("ca.pem",)
+
+
 async def test_plugin_inherits_no_ignored_signals():
     previous = signal.signal(signal.SIGTERM, signal.SIG_IGN)
     try:

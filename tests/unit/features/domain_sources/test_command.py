@@ -23,6 +23,15 @@ async def test_the_output_is_the_list() -> None:
     assert await _fetch("printf", r"\377\376o\0\n\0") == {None: b"o\n"}
 
 
+@pytest.mark.parametrize(("directory", "printed"), [("/etc/ssl/certs", b"ca\n"), ("s", b"cas\n")])
+async def test_only_the_operator_s_directory_of_cas_is_inherited(
+    monkeypatch: pytest.MonkeyPatch, directory: str, printed: bytes
+) -> None:
+    monkeypatch.setenv("SSL_CERT_FILE", "ca")
+    monkeypatch.setenv("SSL_CERT_DIR", directory)
+    assert await _fetch("sh", "-c", "echo $SSL_CERT_FILE$SSL_CERT_DIR") == {None: printed}
+
+
 @pytest.mark.parametrize(
     ("run", "trouble", "said"),
     [
