@@ -10,7 +10,17 @@ from copy import deepcopy
 from dataclasses import dataclass, field
 
 from judge.observed import Answer
-from judge.surroundings import BAD_ENDS, CATALOG, DATABASES, EXPORTS, FILES, PATTERNS, Panel, Setup
+from judge.surroundings import (
+    BAD_ENDS,
+    CATALOG,
+    DATABASES,
+    EXPORTS,
+    FILES,
+    ODD_END,
+    PATTERNS,
+    Panel,
+    Setup,
+)
 
 HOSTED = (*PATTERNS, CATALOG)
 FETCHED = (*DATABASES, *EXPORTS)
@@ -171,14 +181,15 @@ def check_refusal(model: Model, setup: Setup) -> None:
 
 def is_much(lost: Collection[str], domains: Collection[str], text: str = "") -> bool:
     """Return whether a list of `domains` would be held back for this loss, given its new `text`."""
-    if len(lost) <= _FEW:
-        return False
-    return len(lost) > len(domains) / 10 or _ends_badly(text, lost, domains)
+    if len(lost) > _FEW and (len(lost) > len(domains) / 10 or text.endswith(ODD_END)):
+        return True
+    return bool(lost) and _ends_badly(text, lost, domains)
 
 
 def _ends_badly(text: str, lost: Collection[str], domains: Collection[str]) -> bool:
-    """Return whether a text ends with an error, or with a new name that is part of a lost one."""
-    unfinished = text.rpartition("\n")[2].rstrip("\0")
+    """Return whether a text ends with an error, NULs, or a new name that is part of a lost one."""
+    unfinished = text.rpartition("\n")[2]
     is_new = unfinished != "" and unfinished not in domains
     is_cut = is_new and any(name.startswith(unfinished) for name in lost)
-    return is_cut or text.endswith(BAD_ENDS)
+    is_odd = len(lost) > _FEW and text.endswith(BAD_ENDS[-1])
+    return is_cut or is_odd or text.endswith((*BAD_ENDS[:-1], "\0"))

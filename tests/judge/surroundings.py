@@ -18,9 +18,12 @@ DATABASES = ("sqlite:///panel1.db", "sqlite:///panel2.db")
 EXPORTS = ("cat", "env")
 # What may follow the last name of a text. The last of the `BAD_ENDS` is the start of a name.
 HARMLESS_ENDS = ("\n", "", "\r\n", "\n(300 rows)\n\n", "\n# exported today", "\nzoe@zeta.test\n")
+ODD_END = "\nALL\n"
 BAD_ENDS = (
     "\nFatal error: out of memory in export.php on line 12\n",
     "\r\nKilled\r\n\r\n",
+    "\nLost connection to the server\nEND\n",
+    "\n\0\0\0",
     "\nsho",
 )
 NODES = ("127.0.4.1", "127.0.4.2")

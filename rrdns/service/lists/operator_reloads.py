@@ -8,6 +8,7 @@ from typing import NamedTuple
 from rrdns.config.lists.losses import losses
 from rrdns.config.lists.served import Served
 from rrdns.config.lists.shrinking import why_held_back
+from rrdns.model.domain_changes import Changes
 from rrdns.process.threads import in_background
 from rrdns.service.accepted import AcceptedConfiguration
 from rrdns.service.lists.activation import Activation
@@ -59,7 +60,7 @@ class OperatorReloads:
         """
         start, lists = self._start(), self._fetched
         shown, accept = lists.shown_fetches(), self._reloads.as_shown()
-        failed = []
+        failed, held = [], self._domains.held_back()
         if shown and (accept.files or accept.served):
             # Wait before any loss is applied, but not for a source that is being removed.
             staying = shown.keys() & await self._reloads.next_sources()
@@ -75,7 +76,7 @@ class OperatorReloads:
         warnings = [*done.warnings, *await self._accepted.save_now()]
         advice = self._domains.peers_advice() if done.changes and not done.held_back else []
         if advice:
-            is_loss = await in_background(_needs_accept, start.served, self._domains.served())
+            is_loss = await in_background(_needs_accept, start.served, self._domains.served(), held)
             warnings += advice if is_loss else []
         return await self._with_fetches(replace(done, warnings=warnings), start, shown)
 
@@ -102,9 +103,12 @@ class OperatorReloads:
         )
 
 
-def _needs_accept(before: Served, after: Served) -> bool:
+def _needs_accept(before: Served, after: Served, held: Container[str]) -> bool:
     """Return whether a plain reload might have refused this change, or held back a list."""
-    # A list that ends badly is held back at any percentage.
-    names = before.lists.keys() & after.lists.keys()
-    holds = (why_held_back(before.lists[name], after.lists[name], max_shrink=0) for name in names)
+    # A list that ends badly is held back at any percentage, and may have been `held` for any loss.
+    holds = (
+        why_held_back(old, new, max_shrink=0) or (name in held and Changes.between(old, new).drop)
+        for name, old in before.lists.items()
+        if (new := after.lists.get(name)) is not None
+    )
     return any(holds) or bool(losses(before, after))
