@@ -190,6 +190,7 @@ def _ends_badly(text: str, lost: Collection[str], domains: Collection[str]) -> b
     """Return whether a text ends with an error, NULs, or a new name that is part of a lost one."""
     unfinished = text.rpartition("\n")[2]
     is_new = unfinished != "" and unfinished not in domains
-    is_cut = is_new and any(name.startswith(unfinished) for name in lost)
+    is_corrected = len(lost) == 1 and "." in unfinished
+    is_cut = is_new and not is_corrected and any(name.startswith(unfinished) for name in lost)
     is_odd = len(lost) > _FEW and text.endswith(BAD_ENDS[-1])
     return is_cut or is_odd or text.endswith((*BAD_ENDS[:-1], "\0"))
