@@ -8,7 +8,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 from support.worlds.snapshots import contents
 
-from rrdns.config.lists.claims import claim, contested, fitted, followed, merged, updated
+from rrdns.config.lists.claims import claim, claims, contested, fitted, followed, merged, updated
 from rrdns.model.domain_changes import differences
 from rrdns.model.domains import NO_DOMAINS, DomainMap, have_same_blocks
 from rrdns.model.names import Name, from_text
@@ -160,3 +160,11 @@ def test_a_source_conflicts_with_differing_entries_of_earlier_sources() -> None:
     assert not list(contested(lists, "one", lists["one"]))
     # A source that is not among the active lists yet has the lowest precedence.
     assert [name for name, _ in contested(lists, "new", DomainMap.of({TWO: PARKED}))] == [TWO]
+
+
+@given(st.lists(_domains, max_size=4), st.sets(st.sampled_from(NAMES)))
+def test_the_claims_on_many_names_are_those_on_each(
+    written: list[dict[Name, Profile]], names: set[Name]
+) -> None:
+    lists = {str(number): DomainMap.of(domains) for number, domains in enumerate(written)}
+    assert claims(lists, names) == {name: found for name in names if (found := claim(lists, name))}
