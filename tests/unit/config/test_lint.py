@@ -1,7 +1,7 @@
 """Tests the warnings about records that are valid but would break mail delivery."""
 
 from dataclasses import replace
-from unittest.mock import patch
+from unittest.mock import PropertyMock, patch
 
 import pytest
 from support.worlds.configurations import BASE
@@ -10,6 +10,7 @@ from support.worlds.snapshots import contents, host
 
 from rrdns.config.files.loader import load
 from rrdns.config.lint import ADDRESS, ALIAS, NOTHING, OUTSIDE, UNKNOWN, ServedNames, lint
+from rrdns.config.report import Report
 from rrdns.config.zones import BuiltContents
 from rrdns.model.hosts import Node
 from rrdns.model.names import from_text
@@ -314,3 +315,10 @@ def test_typos_are_found_among_many_zones_without_comparing_all_pairs(tmp_path):
     with patch("rrdns.config.lint.is_mistyped", wraps=is_mistyped) as compare:
         assert bypassing(tmp_path, *zones, own, other) == ["mx1.vakery.test.", "mx1.shop57.tset."]
     assert max(len(call.args[1]) for call in compare.call_args_list) < 50
+
+
+def test_outside_mx_records_do_not_each_search_the_report():
+    records = "".join(f"s{n} MX 10 mx.other.test.\n" for n in range(50))
+    with patch.object(Report, "failed", new_callable=PropertyMock, return_value=False) as failed:
+        assert f"info: {BYPASS}" in findings(MX + TWO_SERVERS + records)
+    assert failed.call_count == 1
