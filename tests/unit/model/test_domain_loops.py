@@ -9,6 +9,7 @@ from support.stages.domain_loops import KINDS
 
 from rrdns.model import domain_loops as domainloops
 from rrdns.model.names import Name, from_text
+from rrdns.model.served_names import _no_totals
 
 ONE, TWO, THREE = (from_text(f"{name}.test.") for name in ("one", "two", "three"))
 SLOTS = 8
@@ -59,3 +60,15 @@ def test_names_that_another_map_lacks_or_has_with_another_profile(loops: ModuleT
     blob = records(ONE, TWO, THREE)
     assert loops.strangers(blob, other, slots, [0], 0) == ([TWO, THREE], len(blob))
     assert loops.strangers(blob, other, slots, [-1], 0) == ([ONE, TWO, THREE], len(blob))
+
+
+def test_each_profile_number_has_its_weight(loops: ModuleType) -> None:
+    weights, found, wanted = array("Q", range(2**64 - 300, 2**64)), _no_totals(), _no_totals()
+    numbered = {ONE: 0, TWO: 256, THREE: 299}
+    blob = bytearray().join(records(name, profile=number) for name, number in numbered.items())
+    assert loops.tally(blob, found, weights, 0) == len(blob)
+    for name, number in numbered.items():
+        domainloops.add_to_group(wanted, name, 1, weights[number])
+    assert found == wanted
+    with pytest.raises((ValueError, IndexError)):
+        loops.tally(blob, found, weights[:299], 0)

@@ -7,6 +7,7 @@ import pytest
 from support.servers.answering import answering
 from support.worlds.configurations import FILTERED, load_text
 
+from rrdns.dns import chaos
 from rrdns.features.peers import service, watch
 from rrdns.selection.snapshot import make_snapshot
 
@@ -57,6 +58,8 @@ async def test_a_refused_zone_is_one_difference(compare):
 async def test_sampling_is_reported(compare, monkeypatch):
     monkeypatch.setattr(service, "_LARGE_ZONES_SECONDS", 0.0)
     text = LARGE + domains(11)
+    assert await compare(text, text) == ("same", [], ("zone",))
+    monkeypatch.setattr(chaos, "confirmations", lambda *_: None)
     assert await compare(text, text) == ("same", [], ("zone", "domain"))
 
 
@@ -66,6 +69,7 @@ async def test_a_few_domains_are_all_compared(compare):
     assert (state, sorted(names), sampled) == ("differs", [f"c{n}.test" for n in range(1, 10)], ())
 
 
-async def test_the_records_of_a_large_profile_are_sampled(compare):
+async def test_the_records_of_a_large_profile_are_sampled(compare, monkeypatch):
+    monkeypatch.setattr(chaos, "confirmations", lambda *_: None)
     text = f"{FILTERED}    records: {{{RECORDS}}}\n{domains(1)}"
     assert await compare(text, text) == ("same", [], ("domain",))

@@ -133,3 +133,13 @@ async def test_a_sampled_domain_may_be_in_transit_on_a_busy_site(world, monkeypa
     monkeypatch.setattr(service, "_COMMAND_SECONDS", 0.2)
     async with answering(world.snapshot(4)) as other:
         assert await outcome(world.monitor(5), other) == ("same", "differ")
+
+
+async def test_an_edited_profile_is_reported_on_a_busy_site(world, monkeypatch, tmp_path):
+    make_busy(monkeypatch)
+    monkeypatch.setattr(service, "_random_samples", lambda: [0.5] * 10)
+    monkeypatch.setattr(service, "_COMMAND_SECONDS", 3.0)
+    config = load_text(tmp_path, FILTERED.replace("10 mx1", "20 mx1"))
+    domains = DomainMap.of(dict.fromkeys(world.snapshot(20).domains, config.profiles["default"]))
+    async with answering(make_snapshot(replace(config, domains=domains), {})) as other:
+        assert await outcome(world.monitor(20), other) == ("differs", "same")
