@@ -40,7 +40,11 @@ class LoopThread:
                 self._schedule = os.open(path, os.O_RDONLY | os.O_CLOEXEC)
         if self._schedule is None:
             return None
-        _running, waiting, _times = os.pread(self._schedule, 128, 0).split()
+        try:
+            _running, waiting, _times = os.pread(self._schedule, 128, 0).split()
+        except ProcessLookupError:
+            # At a stop, the thread may end before the last reader does.
+            return None
         return int(waiting) / 1e9
 
     def _run(self) -> None:

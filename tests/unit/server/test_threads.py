@@ -25,6 +25,20 @@ def test_reports_how_long_it_waited_for_a_core_while_it_lives() -> None:
     assert thread.waited_seconds is None
 
 
+def test_a_thread_that_has_just_ended_is_no_error() -> None:
+    skip_in_gvisor("/proc/PID/schedstat")
+    over = threading.Event()
+    thread = LoopThread("test", over.wait)  # type: ignore[arg-type]
+    thread.start()
+    assert thread.waited_seconds is not None
+    over.set()
+    deadline = time.monotonic() + 10
+    while thread.waited_seconds is not None:
+        assert time.monotonic() < deadline
+        time.sleep(0.001)
+    thread.end()
+
+
 def test_a_kernel_that_does_not_count_is_no_error(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(threads, "_SCHEDULE", "/nowhere")
     over = threading.Event()
