@@ -135,4 +135,5 @@ def test_peers_also_get_what_changes_nothing_here_but_no_refused_name() -> None:
     lists, written = {"api": DomainMap.of({ONE: DEFAULT})}, ["one.test", "two.test", "zone.test"]
     for profile in DEFAULT, None:
         done = read_change(written, profile, "api", lists, TAKEN, {})
-        assert done.for_peers == {ONE: profile, TWO: profile}
+        assert done.shared == (set() if profile else TAKEN.keys())
+        assert done.for_peers == {ONE: profile, TWO: profile} | dict.fromkeys(done.shared)
