@@ -38,12 +38,12 @@ def test_changes_are_taken_over_and_bad_ones_refused(tmp_path: Path, port: int) 
         wait_until(lambda: answered("three.test"), DEADLINE_SECONDS, "the third domain")
         assert not answered("one.test")
         # An invalid line does not block the others, and is reported with its line number.
-        domains.write_text("four.test\nnot a domain\n")
+        domains.write_text("three.test\nfour.test\nnot a domain\n")
         wait_until(lambda: answered("four.test"), DEADLINE_SECONDS, "the fourth domain")
-        server.wait_for_output(f"{domains}:2:1:")
+        server.wait_for_output(f"{domains}:3:1:")
         # An empty file, as from a failed export, removes no domains.
         domains.write_text("")
-        server.wait_for_output("held back: all 1 domains are gone")
+        server.wait_for_output("held back: all 2 domains are gone")
         assert answered("four.test")
         # The configuration file is watched too, even for the change that turns watching off.
         path.write_text(path.read_text().replace("watch: true", "watch: false") + "# changed\n")
