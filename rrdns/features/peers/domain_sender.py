@@ -1,13 +1,7 @@
-"""Passes the changes of the API's domain list on to the peers, and applies those of a peer.
+"""Passes the changes of the API's domain list on to the peers.
 
 A peer never passes a change on, and applies it without waiting for its own peers. So servers that
 get the same change at the same moment neither echo it nor wait for each other.
-
-A request may arrive late, so the receiver skips a name that has changed since. It takes the time of
-a change from the request's ticket, or, for a missed one, from the sender: `name@time`. Both are
-times of the receiver's monotonic clock, so the servers' clocks need not agree. That clock stands
-still while its machine is suspended, which makes a missed change look older. So each request tells
-its sender's time, and no change counts as older than what its server had heard by then.
 """
 
 import asyncio
@@ -23,20 +17,20 @@ from math import inf
 from typing import Final, NamedTuple
 
 from rrdns.config.lists.name_validation import ListChange
+from rrdns.features.peers.domain_receiver import ChangeReceiver
 from rrdns.features.peers.model import PEERS
-from rrdns.features.peers.protocol import Message, PeerError
+from rrdns.features.peers.protocol import Message
 from rrdns.features.peers.servers import Server, Servers, is_secondary, report
-from rrdns.model.abridged import abridged, some_domains
+from rrdns.model.abridged import some_domains
 from rrdns.model.domains import NO_DOMAINS
 from rrdns.model.endpoints import Endpoint
-from rrdns.model.errors import ConflictingChangeError, RefusedError, RrdnsError
+from rrdns.model.errors import RefusedError
 from rrdns.model.names import Name, from_text, to_bare_text
 from rrdns.model.node_reports import Report, ResendReport
 from rrdns.model.sources import API
 from rrdns.model.zones import Profile
 from rrdns.process.tasks import Tasks
 from rrdns.service.features import Context
-from rrdns.service.lists.domains import Domains, Stamp
 from rrdns.service.lists.name_log import warn_by_name
 
 _log = logging.getLogger("rrdns")
@@ -46,8 +40,6 @@ _PART: Final = re.compile("(.{1,3400})(?: |$)")
 # About 25,000 names, which a peer must save and publish before the request times out. A write for
 # each part would triple its work.
 _PARTS_PER_WRITE: Final = 128
-# Far longer than the sender waits for all parts of a write.
-_PARTS_SECONDS: Final = 600.0
 # How long a change is remembered at least. Only a request in transit could undo a removal unseen,
 # because a peer that has missed one is logged.
 _CHANGED_SECONDS: Final = 86_400.0
@@ -56,7 +48,6 @@ _REMOVED_SECONDS: Final = 600.0
 _STAMPS_PER_STEP: Final = 2000
 # A server allows each client 50 connections by default.
 _AT_ONCE: Final = 16
-_SHOWN: Final = 3
 # The pauses between the probes of a peer that is silent, and of one that replies with an error.
 _SILENT_SECONDS: Final = 0.5
 _FAILING_SECONDS: Final = 5.0
@@ -315,61 +306,3 @@ def _report(peers: Sequence[Server]) -> Report:
         if peer.error is not None:
             peer.reply["warnings"].append(f"not confirmed: {peer.error}")
     return report(peers)
-
-
-class ChangeReceiver:
-    """Collects the parts of a peer's change, and applies it with one write and one publish."""
-
-    def __init__(self, domains: Domains) -> None:
-        self._domains = domains
-        self._parts: dict[str, list[list[str]]] = {}
-        # The last time that each run of a peer has told. `_Made` keeps old versions of this.
-        self.heard: Mapping[str, float] = {}
-
-    async def receive(self, request: Message) -> Message:
-        """Take a part; the last one gets the result. A refusal does not stop the other writes."""
-        token, names, reply = request["token"], request["names"].split(), {}
-        if "time" in request:
-            self.heard = {**self.heard, request["by"]: float(request["time"])}
-        if request.get("only_new"):
-            reply["changed"] = names = [name for name in names if not self._keeps(from_text(name))]
-        if shared := request.get("shared", "").split():
-            reply["changed"] = names = [name for name in shared if self._is_spare(from_text(name))]
-        self._parts.setdefault(token, []).append(names)
-        if len(self._parts[token]) < request["parts"]:
-            asyncio.get_running_loop().call_later(_PARTS_SECONDS, self._parts.pop, token, None)
-            return reply
-        words = [word.partition("@") for part in self._parts.pop(token) for word in part]
-        names, profile, sent = [word[0] for word in words], request["profile"], request["ticket"][1]
-        now = Stamp(sent, sent, request.get("by"))
-        late = {from_text(name): now._replace(made=float(at)) for name, _, at in words if at}
-        change = self._domains.change_here(names, profile, lambda name: late.get(name, now))
-        try:
-            # Requests of the control socket may share the write, so a stop must not cancel it.
-            done = await asyncio.shield(change)
-        except ConflictingChangeError as error:
-            return {"refusals": [str(error)], "lacks": [profile]}
-        except RrdnsError as error:
-            raise PeerError(str(error)) from None
-        # A shared name is refused only if it has no entry here, which is what the sender wants.
-        if not shared and (refused := [f"{name}: {why}" for name, why in done.refused]):
-            reply["refusals"] = [abridged(refused, _SHOWN)]
-        warnings = [each for each in done.warnings if each not in done.advice]
-        # The warning that the change was not saved comes last.
-        return {**reply, "warnings": warnings[-_SHOWN:], "time": time.monotonic()}
-
-    def _is_spare(self, name: Name) -> bool:
-        """Return whether a domain has no API entry, or stays served without it."""
-        return name not in self._domains.served().lists.get(API, ()) or self._keeps(name, but=API)
-
-    def _keeps(self, name: Name, but: str = "") -> bool:
-        """Return whether a domain is served, whether or not a held-back list is accepted.
-
-        The list of the source `but` does not count.
-        """
-        served = self._domains.served()
-        if name in served.config.zones and name not in served.config.subdomain_zones:
-            return True
-        held = self._domains.held_back()
-        lists = ((source, old) for source, old in served.lists.items() if source != but)
-        return any(name in old and name in held.get(source, old) for source, old in lists)
