@@ -24,7 +24,7 @@ _PARTS_SECONDS: Final = 600.0
 _SHOWN: Final = 3
 
 
-class ChangeReceiver:
+class DomainReceiver:
     """Collects the parts of a peer's change, and applies it with one write and one publish."""
 
     def __init__(self, domains: Domains) -> None:

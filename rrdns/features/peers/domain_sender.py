@@ -17,7 +17,7 @@ from math import inf
 from typing import Final, NamedTuple
 
 from rrdns.config.lists.name_validation import ListChange
-from rrdns.features.peers.domain_receiver import ChangeReceiver
+from rrdns.features.peers.domain_receiver import DomainReceiver
 from rrdns.features.peers.model import PEERS
 from rrdns.features.peers.protocol import Message
 from rrdns.features.peers.servers import Server, Servers, is_secondary, report
@@ -87,10 +87,10 @@ class _Batch:
     outcome: Report | None = None
 
 
-class DomainChanges:
+class DomainSender:
     """Sends changes to the peers in the order in which this server has made them."""
 
-    def __init__(self, context: Context, servers: Servers, receiver: ChangeReceiver) -> None:
+    def __init__(self, context: Context, servers: Servers, receiver: DomainReceiver) -> None:
         self.tasks = Tasks()
         self._publisher = context.publisher
         self._domains = context.domains

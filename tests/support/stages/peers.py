@@ -25,7 +25,7 @@ def profiles_of(service):
 
 
 def sender_of(service):
-    return service.features.get(COMPONENT).domain_changes
+    return service.features.get(COMPONENT).domain_sender
 
 
 async def caught_up(service):

@@ -174,7 +174,7 @@ async def test_the_reply_names_a_change_that_the_peer_has_skipped(stages, pair, 
 
 @pytest.mark.parametrize(("sent", "wanted"), [(1.0, "default"), (3.0, "parked")])
 async def test_the_changes_of_one_peer_count_in_the_order_of_sending(pair, sent, wanted):
-    receive = domain_receiver.ChangeReceiver(pair[0].domains).receive
+    receive = domain_receiver.DomainReceiver(pair[0].domains).receive
     await receive({**_part("a.test"), "by": "one", "ticket": ["run", 2.0]})
     late = {**_part("a.test@0.5"), "by": "one", "ticket": ["run", sent], "profile": "parked"}
     await receive(late)
@@ -242,7 +242,7 @@ async def test_a_change_needs_a_ticket(pair):
 
 
 async def test_the_parts_of_an_unfinished_change_expire():
-    receiver = domain_receiver.ChangeReceiver(AsyncMock())
+    receiver = domain_receiver.DomainReceiver(AsyncMock())
     await receiver.receive(_part("a.test", parts=2))
     await fast_forward(domain_receiver._PARTS_SECONDS + 1)
     assert receiver._parts == {}
@@ -255,7 +255,7 @@ async def test_a_cancelled_request_does_not_cancel_its_write():
         return await disk
 
     domains = AsyncMock(**{"change_here.side_effect": change_here})
-    request = asyncio.create_task(domain_receiver.ChangeReceiver(domains).receive(_part("a.test")))
+    request = asyncio.create_task(domain_receiver.DomainReceiver(domains).receive(_part("a.test")))
     await until(lambda: domains.change_here.await_count, "the write")
     request.cancel()
     await until(request.done, "the end of the request")

@@ -51,9 +51,9 @@ async def test_simultaneous_changes_keep_their_order_and_do_not_deadlock(pair):
 async def test_release_0_9_0_ignores_a_shared_removal(pair, monkeypatch):
     one, two = pair
     await one.domains.add(["customer.test", "a.test"], None)
-    receive = domain_receiver.ChangeReceiver.receive
+    receive = domain_receiver.DomainReceiver.receive
     monkeypatch.setattr(
-        domain_receiver.ChangeReceiver,
+        domain_receiver.DomainReceiver,
         "receive",
         lambda self, request: receive(self, {**request, "shared": ""}),
     )
@@ -214,7 +214,7 @@ async def test_a_confirmed_change_cancels_the_missed_one(stages, pair):
 
 async def test_release_0_9_0_gets_missed_names_without_times(stages, pair, network, monkeypatch):
     receive = AsyncMock(side_effect=lambda _: {"warnings": []})
-    monkeypatch.setattr(domain_receiver.ChangeReceiver, "receive", receive)
+    monkeypatch.setattr(domain_receiver.DomainReceiver, "receive", receive)
     network.down.add(stages[1].port)
     await pair[0].domains.add(["a.test"], None)
     network.down.clear()
@@ -227,7 +227,7 @@ async def test_old_changes_are_forgotten_unless_a_peer_is_behind():
     stamp = Stamp(0.0, time.monotonic() - domain_sender._REMOVED_SECONDS - 1)
     context = Mock(**{"domains.served.return_value.lists": {"api": content(["a.test"])}})
     context.domains.stamps = stamps = {kept: stamp, removed: stamp}
-    changes = domain_sender.DomainChanges(context, Mock(), Mock())
+    changes = domain_sender.DomainSender(context, Mock(), Mock())
     changes.tasks.start(changes.forget_changes())
     for missed, wanted in ({"peer": {}}, {kept, removed}), ({}, {kept}):
         changes._missed = missed
@@ -246,7 +246,7 @@ async def test_a_change_that_is_made_while_old_ones_are_forgotten_is_remembered(
     first, *_, last = all_names = [from_text(f"{letter}.test") for letter in "abc"]
     context = Mock(**{"domains.served.return_value.lists": {}})
     context.domains.stamps = stamps = dict.fromkeys(all_names, Stamp(0.0, time.monotonic() - 1))
-    changes = domain_sender.DomainChanges(context, Mock(), Mock())
+    changes = domain_sender.DomainSender(context, Mock(), Mock())
     changes.tasks.start(changes.forget_changes())
     while first in stamps:
         await asyncio.sleep(0)
@@ -274,7 +274,7 @@ async def test_a_peer_without_the_request_gets_additions_once_upgraded(pair, net
     one, two = pair
     unknown = AsyncMock(side_effect=protocol.PeerError("that server does not support the request"))
     with monkeypatch.context() as patch:
-        patch.setattr(domain_receiver.ChangeReceiver, "receive", unknown)
+        patch.setattr(domain_receiver.DomainReceiver, "receive", unknown)
         done = await one.domains.add(["a.test"], None)
         assert (len(done.changed), done.peers[0]["confirmed"]) == (1, False)
         assert "does not support the request" in done.warnings[0]
@@ -391,7 +391,7 @@ async def test_a_missed_addition_that_the_peer_refuses_is_logged(stages, pair, n
 
 async def test_a_peer_that_only_greets_gets_no_missed_names(pair, network, monkeypatch):
     receive = AsyncMock(side_effect=protocol.PeerError("it cannot change its list"))
-    monkeypatch.setattr(domain_receiver.ChangeReceiver, "receive", receive)
+    monkeypatch.setattr(domain_receiver.DomainReceiver, "receive", receive)
     await pair[0].domains.add(["a.test"], None)
     await until(lambda: receive.call_count >= 3, "two probes")
     assert [call.args[0]["names"] for call in receive.call_args_list[:3]] == ["a.test", "", ""]
