@@ -15,12 +15,12 @@ from rrdns.process.threads import run_in_thread
 from rrdns.service.answers import Answers
 from rrdns.service.checks import NodeChecks
 from rrdns.service.component import Component
+from rrdns.service.domains import Domains
 from rrdns.service.former_ttls import FormerTtls
-from rrdns.service.lists.activation import Activation
-from rrdns.service.lists.domains import Domains
 from rrdns.service.overrides import OperatorOverrides
 from rrdns.service.publisher import Publisher
-from rrdns.service.reloads import Reloads
+from rrdns.service.reload.activation import Activation
+from rrdns.service.reload.reloads import Reloads
 from rrdns.service.resets import NodeResets
 from rrdns.service.serials import ZoneSerials
 from rrdns.service.state_directory import StateDirectory

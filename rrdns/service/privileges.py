@@ -6,7 +6,7 @@ from pathlib import Path
 from rrdns.process.privileges import become, create_as_root
 from rrdns.service.component import Component
 from rrdns.service.publisher import Publisher
-from rrdns.service.reloads import Reloads
+from rrdns.service.reload.reloads import Reloads
 
 
 class Privileges(Component):

@@ -17,7 +17,7 @@ from rrdns.model.abridged import abridged
 from rrdns.model.errors import ConflictingChangeError, RrdnsError
 from rrdns.model.names import Name, from_text
 from rrdns.model.sources import API
-from rrdns.service.lists.domains import Domains, Stamp
+from rrdns.service.domains import Domains, Stamp
 
 # Far longer than the sender waits for all parts of a write.
 _PARTS_SECONDS: Final = 600.0

@@ -24,7 +24,7 @@ from rrdns.model.zone_map import ZoneMap, packed_zones
 from rrdns.service.component import Component
 from rrdns.service.features import Context
 from rrdns.service.publisher import Publisher
-from rrdns.service.reloads import Reloads
+from rrdns.service.reload.reloads import Reloads
 from rrdns.service.state_directory import StateDirectory
 from rrdns.store.guard import guard
 from rrdns.store.saver import BackgroundSaver

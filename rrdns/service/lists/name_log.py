@@ -5,7 +5,7 @@ from collections.abc import Collection, Iterable, Sequence
 from itertools import islice
 
 from rrdns.model.names import Name, to_bare_text
-from rrdns.service.lists.updates import MAX_NAMES
+from rrdns.service.lists.diff import MAX_NAMES
 
 _log = logging.getLogger("rrdns.sources")
 

@@ -24,8 +24,8 @@ from support.worlds.served import content, names
 from rrdns.features.peers import COMPONENT, domain_receiver, domain_sender, protocol
 from rrdns.model.errors import NotSavedError, RefusedError
 from rrdns.model.names import from_text
+from rrdns.service.domains import Stamp
 from rrdns.service.lists import name_log
-from rrdns.service.lists.domains import Stamp
 
 
 async def test_many_names_reach_the_peer(pair, monkeypatch):

@@ -15,7 +15,8 @@ from rrdns.config.lists.list_log import read_list
 from rrdns.model.errors import NotSavedError
 from rrdns.model.names import to_text
 from rrdns.service import state_watcher
-from rrdns.service.lists import activation, domain_lists, list_saving
+from rrdns.service.lists import domain_lists, list_saving
+from rrdns.service.reload import activation
 from rrdns.store.lists import ListFiles, kept_list
 
 

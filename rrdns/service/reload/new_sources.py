@@ -8,8 +8,8 @@ from rrdns.config.lists.served import Served, at_risk
 from rrdns.model.settings import Config
 from rrdns.model.sources import Source
 from rrdns.service.lists.domain_lists import DomainLists
-from rrdns.service.lists.list_contents import Content
 from rrdns.service.publisher import Publisher
+from rrdns.service.reload.list_contents import Content
 from rrdns.web.routes import CLIENT_HAS_LEFT
 
 # How long a reload waits for a new source's first list, so that its domains are served at once.

@@ -32,10 +32,10 @@ from rrdns.process.threads import in_background
 from rrdns.selection.overrides import released
 from rrdns.service.accepted_zones import with_kept_zones
 from rrdns.service.component import Component
-from rrdns.service.lists.activation import NO_LOSS, Accept, Activation
 from rrdns.service.lists.domain_lists import DomainLists
 from rrdns.service.lists.fetched_lists import FetchedLists
 from rrdns.service.publisher import Publisher
+from rrdns.service.reload.activation import NO_LOSS, Accept, Activation
 from rrdns.web.concerns import Concern, Level
 from rrdns.web.feature_status import FeatureStatus
 from rrdns.web.view import ReloadResult, ReloadState

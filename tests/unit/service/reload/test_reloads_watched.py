@@ -14,7 +14,7 @@ from rrdns.config.files import watch as watch_module
 from rrdns.config.files.loader import load
 from rrdns.model.domains import have_same_blocks
 from rrdns.model.names import from_text
-from rrdns.service import reloads
+from rrdns.service.reload import reloads
 from rrdns.service.service import Service
 
 NAMES = [f"customer{number}.test" for number in range(100)]

@@ -16,7 +16,8 @@ from rrdns.features.domain_sources.fetcher import FailureReason, FetchError
 from rrdns.model.errors import NoListError
 from rrdns.model.names import to_text
 from rrdns.service.cold_start import load_or_recall
-from rrdns.service.lists import fetched_lists, refetching
+from rrdns.service.lists import fetched_lists
+from rrdns.service.reload import refetching
 from rrdns.service.service import Service
 from rrdns.web.routes import CLIENT_HAS_LEFT
 

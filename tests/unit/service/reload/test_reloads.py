@@ -11,7 +11,7 @@ from support.waiting import until
 from support.worlds.tables import rcode
 
 from rrdns.config.files.loader import LoadResult, load
-from rrdns.service import reloads
+from rrdns.service.reload import reloads
 from rrdns.service.service import Service
 
 # --- reloading the configuration ----------------------------------------------------------------

@@ -6,8 +6,8 @@ import pytest
 from support.worlds.served import PROFILE, content, loaded, names, write_zones
 
 from rrdns.config.lists.served import Served, decide, with_list
-from rrdns.service.lists import updates as module
-from rrdns.service.lists.updates import Names, is_small_change, updates
+from rrdns.service.lists import diff as module
+from rrdns.service.lists.diff import Names, is_small_change, updates
 from rrdns.service.subdomains import with_subdomains
 
 URL = "https://panel.test/v1"

@@ -11,8 +11,9 @@ from support.worlds.served import names, write_zones
 from rrdns.config.lists.outline import Outline
 from rrdns.features.domain_sources.command import CommandFetcher
 from rrdns.service import cold_start
-from rrdns.service.lists import name_log, new_sources, refetching, update_log, updates
+from rrdns.service.lists import diff, domain_log, name_log
 from rrdns.service.lists.last_run import LastRun
+from rrdns.service.reload import new_sources, refetching
 
 
 @pytest.fixture
@@ -43,7 +44,7 @@ def change(stage, fill, caplog, monkeypatch):
 
     A change with the profile "main.txt" sets the further names of that file instead.
     """
-    monkeypatch.setattr(update_log, "_PAUSE_SECONDS", 3600)
+    monkeypatch.setattr(domain_log, "_PAUSE_SECONDS", 3600)
     parked = "profiles:\n  parked: {nameservers: [ns1.example.com], mx: none}\n"
     stage.path.write_text(stage.path.read_text().replace("profiles:\n", parked))
 
@@ -51,7 +52,7 @@ def change(stage, fill, caplog, monkeypatch):
         async with stage.running() as service:
             await until(lambda: _lines(caplog), "the first list")
             caplog.clear()
-            (log,) = (each for each in service._order if isinstance(each, update_log.UpdateLog))
+            (log,) = (each for each in service._order if isinstance(each, domain_log.UpdateLog))
             for listed, profile in changes:
                 if profile == "main.txt":
                     fill(profile, [*names(3, "main"), *listed])
@@ -87,13 +88,13 @@ async def test_a_reload_fetches_and_the_log_names_the_removed(stage, fill, caplo
 
 
 async def test_changes_in_a_pause_share_an_entry(stage, fill, caplog, monkeypatch):
-    monkeypatch.setattr(update_log, "_PAUSE_SECONDS", 3600)
+    monkeypatch.setattr(domain_log, "_PAUSE_SECONDS", 3600)
     monkeypatch.setattr(name_log, "_NAMES_PER_LINE", 2)
-    monkeypatch.setattr(updates, "MAX_NAMES", 3)
+    monkeypatch.setattr(diff, "MAX_NAMES", 3)
     async with stage.running() as service:
         await until(lambda: _lines(caplog), "the first list")
         caplog.clear()
-        (log,) = (each for each in service._order if isinstance(each, update_log.UpdateLog))
+        (log,) = (each for each in service._order if isinstance(each, domain_log.UpdateLog))
         await service.domains.add(names(5, "a"), None)
         for name in names(5, "a"):
             await until(lambda: log._last.config is service.publisher.config, "the comparison")
@@ -156,7 +157,7 @@ async def test_the_last_line_of_a_domain_has_its_present_profile(change):
 
 
 async def test_only_the_first_changes_of_profile_are_named(change, monkeypatch):
-    monkeypatch.setattr(updates, "MAX_NAMES", 2)
+    monkeypatch.setattr(diff, "MAX_NAMES", 2)
     a, b, *rest = everyone = names(5, "a")
     lines = await change(
         (everyone[1:], "default"), ([a], "parked"), ([a], "default"), ([b], "parked"),
@@ -171,7 +172,7 @@ async def test_only_the_first_changes_of_profile_are_named(change, monkeypatch):
 async def test_a_list_that_a_reload_adds_is_named_but_not_its_domains(
     stage, fill, caplog, monkeypatch
 ):
-    monkeypatch.setattr(update_log, "_PAUSE_SECONDS", 0.0)
+    monkeypatch.setattr(domain_log, "_PAUSE_SECONDS", 0.0)
     async with stage.running() as service:
         await until(lambda: _lines(caplog), "the first list")
         fill("new.txt", names(2, "new"))
@@ -182,7 +183,7 @@ async def test_a_list_that_a_reload_adds_is_named_but_not_its_domains(
 
 
 async def test_a_removal_from_a_list_does_not_wait_for_the_pause(stage, fill, caplog, monkeypatch):
-    monkeypatch.setattr(update_log, "_PAUSE_SECONDS", 3600)
+    monkeypatch.setattr(domain_log, "_PAUSE_SECONDS", 3600)
     async with stage.running() as service:
         await until(lambda: _lines(caplog), "the first list")
         fill("main.txt", names(2, "main"))
@@ -191,7 +192,7 @@ async def test_a_removal_from_a_list_does_not_wait_for_the_pause(stage, fill, ca
 
 
 async def test_the_end_of_a_pause_logs_what_has_waited(stage, fill, caplog, monkeypatch):
-    monkeypatch.setattr(update_log, "_PAUSE_SECONDS", 0.05)
+    monkeypatch.setattr(domain_log, "_PAUSE_SECONDS", 0.05)
     async with stage.running() as service:
         await service.domains.add(["a.test"], None)
         await until(lambda: "updated source=api added=1 removed=0" in _lines(caplog), "the line")
@@ -306,11 +307,11 @@ async def test_a_reload_reports_the_list_of_a_source_that_it_has_changed(stage, 
 
 
 async def test_only_a_large_change_is_compared_in_a_thread(stage, fill, caplog, monkeypatch):
-    threads = AsyncMock(wraps=update_log.in_background)
-    monkeypatch.setattr(update_log, "_PAUSE_SECONDS", 0.0)
+    threads = AsyncMock(wraps=domain_log.in_background)
+    monkeypatch.setattr(domain_log, "_PAUSE_SECONDS", 0.0)
     async with stage.running() as service:
         await until(lambda: _lines(caplog), "the first list")
-        monkeypatch.setattr(update_log, "in_background", threads)
+        monkeypatch.setattr(domain_log, "in_background", threads)
         for count, calls in (1, 0), (101, 1):
             await service.domains.add(names(count, f"batch{count}-"), None)
             line = f"updated source=api added={count} removed=0"

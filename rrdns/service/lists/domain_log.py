@@ -13,9 +13,9 @@ from rrdns.model.settings import Config
 from rrdns.model.sources import API
 from rrdns.process.threads import in_background
 from rrdns.service.component import Component
+from rrdns.service.lists.diff import Update, is_small_change, profile_name, updates
 from rrdns.service.lists.last_run import LastRun
 from rrdns.service.lists.name_log import log_names
-from rrdns.service.lists.updates import Update, is_small_change, profile_name, updates
 from rrdns.service.publisher import Publisher
 
 _log = logging.getLogger("rrdns.sources")

@@ -14,7 +14,7 @@ from support.waiting import until
 from rrdns.cli import cli
 from rrdns.model.names import from_text
 from rrdns.service.cold_start import load_or_recall
-from rrdns.service.lists import activation, new_sources
+from rrdns.service.reload import activation, new_sources
 from rrdns.service.service import Service
 from rrdns.web.routes import CLIENT_HAS_LEFT
 

@@ -13,7 +13,7 @@ from rrdns.model.errors import ConflictingChangeError, NoListError
 from rrdns.model.names import from_text
 from rrdns.model.settings import Config
 from rrdns.model.sources import Source
-from rrdns.service.lists.domains import Domains
+from rrdns.service.domains import Domains
 
 
 @pytest.fixture

@@ -11,11 +11,11 @@ from rrdns.config.lists.shrinking import why_held_back
 from rrdns.model.domain_changes import Changes
 from rrdns.process.threads import in_background
 from rrdns.service.accepted import AcceptedConfiguration
-from rrdns.service.lists.activation import Activation
-from rrdns.service.lists.domains import Domains
+from rrdns.service.domains import Domains
 from rrdns.service.lists.fetched_lists import FetchedLists
-from rrdns.service.lists.refetching import fetch_again
-from rrdns.service.reloads import Reloads
+from rrdns.service.reload.activation import Activation
+from rrdns.service.reload.refetching import fetch_again
+from rrdns.service.reload.reloads import Reloads
 from rrdns.web.routes import CLIENT_HAS_LEFT
 from rrdns.web.view import ReloadResult
 

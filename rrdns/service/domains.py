@@ -26,13 +26,13 @@ from rrdns.model.settings import Config
 from rrdns.model.sources import API
 from rrdns.model.zones import Profile
 from rrdns.process.threads import in_background
-from rrdns.service.lists.activation import Accept
+from rrdns.service.lists.diff import ZONE_FILES, updates
 from rrdns.service.lists.domain_lists import DomainLists
 from rrdns.service.lists.fetched_lists import FetchedLists
 from rrdns.service.lists.name_log import warn_by_name
-from rrdns.service.lists.updates import ZONE_FILES, updates
 from rrdns.service.publisher import Publisher
-from rrdns.service.reloads import Reloads
+from rrdns.service.reload.activation import Accept
+from rrdns.service.reload.reloads import Reloads
 from rrdns.service.subdomains import without_subdomains
 from rrdns.store.guard import UnreadableFileError
 lazy from rrdns.features.whole_zones.mail_warnings import remarks

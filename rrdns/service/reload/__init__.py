@@ -1,0 +1,1 @@
+"""Reloads the configuration, together with the domain lists of `service/lists/`."""
