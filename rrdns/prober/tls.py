@@ -36,7 +36,10 @@ _SUITES: Final = "TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256:TLS_AES_12
 _SIGNATURES: Final = (
     "ECDSA+SHA256:ECDSA+SHA384:ECDSA+SHA512:ed25519:ed448:rsa_pss_pss_sha256:rsa_pss_pss_sha384"
     ":rsa_pss_pss_sha512:RSA-PSS+SHA256:RSA-PSS+SHA384:RSA-PSS+SHA512:RSA+SHA256:RSA+SHA384"
-    ":RSA+SHA512:ECDSA+SHA1:RSA+SHA1"
+    ":RSA+SHA512:ECDSA+SHA224:ECDSA+SHA1:RSA+SHA224:RSA+SHA1"
+)
+_OPTIONS: Final = (
+    ssl.OP_ALL | ssl.OP_ENABLE_MIDDLEBOX_COMPAT | ssl.OP_NO_COMPRESSION | ssl.OP_NO_RENEGOTIATION
 )
 
 
@@ -139,13 +142,13 @@ def open_tls(*, verify: bool, server_name: str | None) -> TlsDialogue:
 @lru_cache(maxsize=4)
 def _context(verify: bool, named: bool, _stamp: object) -> ssl.SSLContext:
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
-    # Set the minimum TLS version explicitly, because the default differs between Python builds
-    # (Debian allows older versions).
+    # Replace what this machine's openssl.cnf has set; its options can turn versions off too.
     context.minimum_version = ssl.TLSVersion.TLSv1_2
+    context.maximum_version = ssl.TLSVersion.MAXIMUM_SUPPORTED
+    context.options = _OPTIONS
     context.check_hostname = verify and named
     # MTA-STS senders accept only subject alternative names (RFC 8461, section 4.2).
     context.hostname_checks_common_name = False
-    context.options |= ssl.OP_NO_RENEGOTIATION
     context.set_ciphers(_STRONG if verify else _ANY)
     context.set_groups(_GROUPS)
     context.set_ciphersuites(_SUITES)

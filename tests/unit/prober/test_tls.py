@@ -150,13 +150,15 @@ def test_the_client_hello_fits_into_one_packet(verify: bool) -> None:
     assert 0 < len(client.outgoing()) < 1200
 
 
-STRICT = """\
+OPENSSL_CNF = """\
 openssl_conf = machine
 [machine]
 ssl_conf = protocols
 [protocols]
 system_default = handshake
 [handshake]
+"""
+STRICT = """\
 MinProtocol = TLSv1.3
 CipherString = DEFAULT:@SECLEVEL=3
 Ciphersuites = TLS_AES_256_GCM_SHA384
@@ -172,13 +174,18 @@ for verify in False, True:
 """
 
 
-def test_the_machine_s_settings_do_not_narrow_the_client_hello(tmp_path: Path) -> None:
-    def sizes(settings: str) -> bytes:
-        (tmp_path / "openssl.cnf").write_text(settings)
+@pytest.mark.parametrize(
+    "settings",
+    [STRICT, "MaxProtocol = TLSv1.2", "Protocol = -TLSv1.2", "Options = -MiddleboxCompat"],
+    ids=["strict", "without-1.3", "without-1.2", "options"],
+)
+def test_the_machine_s_settings_do_not_narrow_the_client_hello(tmp_path, settings) -> None:
+    def sizes(text: str) -> bytes:
+        (tmp_path / "openssl.cnf").write_text(text)
         environment = {**os.environ, "OPENSSL_CONF": str(tmp_path / "openssl.cnf")}
         return subprocess.check_output([sys.executable, "-c", HELLO_SIZES], env=environment)
 
-    assert sizes(STRICT) == sizes("")
+    assert sizes(f"{OPENSSL_CNF}{settings}\n") == sizes("")
 
 
 async def test_a_handshake_that_computes_long_holds_up_no_other_probe(
