@@ -90,12 +90,12 @@ def bind_unix(path: Path, group: str | None = None) -> socket.socket:
     A stale socket file, on which no server listens, is replaced. Raises StartError.
     """
     group_id = _group_id(group)
+    _clear(path)
     if not path.parent.is_dir():
         raise StartError(
             f"cannot create the control socket {path}: there is no directory {path.parent};"
             " create it, or set server.control to another path"
         )
-    _clear(path)
     sock = _FileSocket(socket.AF_UNIX, socket.SOCK_STREAM)
     # No other user may connect before owner and mode are set.
     umask = os.umask(0o177)

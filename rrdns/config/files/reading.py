@@ -181,6 +181,9 @@ def find(pattern: str) -> list[str]:
     """Return the files that match a glob, sorted; raises OSError for an unreadable directory."""
     directory, last = os.path.split(pattern)
     if glob.has_magic(directory) or not glob.has_magic(last):
+        # glob ignores every error, also that of a directory which the pattern names.
+        with suppress(FileNotFoundError, NotADirectoryError):
+            os.lstat(pattern)
         names = glob.glob(pattern)  # noqa: PTH207
         return sorted(name for name in names if not Path(name).is_dir())
     # scandir avoids a stat call for each file, which is slow in a very large directory.

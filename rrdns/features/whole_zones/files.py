@@ -1,5 +1,6 @@
 """Reads the files of hosted zones, and the files that they include."""
 
+import fnmatch
 import glob
 import hashlib
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
@@ -17,6 +18,7 @@ from rrdns.features.whole_zones.file_names import doubt, named_after
 from rrdns.features.whole_zones.model import HostedZoneFile, KnownFile, LoadCache
 from rrdns.model.errors import Problem, Severity, UnreadableError
 from rrdns.model.names import Name
+from rrdns.store.files import is_missing
 from rrdns.zonefile.limits import Include
 from rrdns.zonefile.reader import OnRecord, ZoneText, read_zone
 
@@ -64,7 +66,7 @@ class ZoneFiles:
             files = self._reader.find(full_pattern)
         except OSError as error:
             # A listing error does not mean that the files are gone, so their zones stay.
-            files = sorted(file for file in self._cache.files if Path(file).match(full_pattern))
+            files = sorted(file for file in self._known() if Path(file).match(full_pattern))
             failure = error.strerror or "read error"
         if not files and failure is None and Path(full_pattern).is_dir():
             raise UnreadableError(
@@ -74,6 +76,11 @@ class ZoneFiles:
         is_pattern, listed = glob.has_magic(full_pattern), whole if failure is None else ()
         at = listing(listed) if is_pattern else self._reader.stamps([full_pattern])[0]
         self.stamps[str(Path(full_pattern).absolute())] = at
+        if glob.has_magic(str(Path(full_pattern).parent)):
+            # The search skips a closed subdirectory, such as lost+found, but its zones must stay.
+            for file in sorted(fnmatch.filter(self._known().difference(files), full_pattern)):
+                if Path(file).match(full_pattern) and not is_missing(Path(file)):
+                    files.append(file)
         cached = {file: self._cache.files[file] for file in files if file in self._cache.files}
         paths = [path for each in cached.values() for path, _ in each.stamps]
         now = dict(zip(paths, self._reader.stamps(paths), strict=True))
@@ -98,6 +105,10 @@ class ZoneFiles:
                     yield self._file(file, cached.get(file))
         if failure is not None:
             raise UnreadableError(f"{Path(full_pattern).parent} cannot be read: {failure}")
+
+    def _known(self) -> set[str]:
+        """Return the files of the last load; the cache lacks those that were broken."""
+        return {*self._cache.files, *self.earlier.apexes}
 
     def cache(self, resolved: ResolveResult) -> LoadCache:
         """Return the cache for the next load."""

@@ -152,6 +152,11 @@ def test_a_file_in_the_way_is_not_removed(tmp_path: Path) -> None:
     assert path.read_text() == "precious"
 
 
+def test_an_unreachable_directory_is_not_called_missing(tmp_path: Path) -> None:
+    (tmp_path / "loop").symlink_to("loop")
+    assert "symbolic links" in refusal(tmp_path / "loop" / "control.sock")
+
+
 def test_a_missing_directory_is_one_clear_line(tmp_path: Path) -> None:
     path = tmp_path / "missing" / "control.sock"
 

@@ -1,5 +1,6 @@
 """Connections to databases: addresses, errors of any kind, limits, and SQLite in WAL mode."""
 
+import errno
 import sqlite3
 import subprocess
 import sys
@@ -8,6 +9,7 @@ from typing import Any
 
 import pytest
 import sqlalchemy
+from support.machines.failing_stat import failing_stat
 
 from rrdns.features.domain_sources.fetcher import FailureReason, FetchError
 from rrdns.features.domain_sources.sql_connection import (
@@ -110,6 +112,8 @@ def test_a_wal_database_is_idle_without_open_connections(tmp_path: Path) -> None
     connection.execute("insert into domains values ('a.test')")
     connection.commit()
     assert not is_wal_at_rest(str(path))
+    with failing_stat(errno.EIO, tmp_path / "panel.db-wal"):
+        assert not is_wal_at_rest(str(path))
     connection.close()
     assert is_wal_at_rest(str(path))
 

@@ -165,6 +165,33 @@ def test_zones_stay_while_their_directory_is_unreadable(
     assert messages[0].endswith(f"zone_files: {path.parent} cannot be read: {why}")
 
 
+@pytest.mark.parametrize("pattern", ["shop/*.zone", "*/shop.test.zone", "shop/shop.test.zone"])
+def test_a_zone_in_an_unreachable_directory_is_broken_and_not_gone(tmp_path, pattern) -> None:
+    path, directory = tmp_path / "rrdns.yaml", tmp_path / "shop"
+    path.write_text(OF_FILES.replace("*.zone", pattern))
+    directory.mkdir()
+    (directory / "shop.test.zone").write_text(_SOA)
+    loaded = load(path)
+    directory.rename(tmp_path / ".away")
+    # Unlike a closed directory, a loop stops root too.
+    directory.symlink_to("shop")
+    for _reload in range(2):
+        loaded = load(path, tolerant=True, cache=loaded.cache)
+        assert str(directory / "shop.test.zone") in loaded.broken_zones
+    directory.unlink()
+    loaded = load(path, tolerant=True, cache=loaded.cache)
+    assert not loaded.broken_zones
+    assert from_text("shop.test.") not in loaded.config.zones
+
+
+def test_an_unreachable_directory_without_a_zone_is_no_error(tmp_path: Path) -> None:
+    (tmp_path / "rrdns.yaml").write_text(OF_FILES.replace("*.zone", "*/*.zone"))
+    (tmp_path / "shop").mkdir()
+    (tmp_path / "shop/shop.test.zone").write_text(_SOA)
+    (tmp_path / "lost+found").symlink_to("lost+found")
+    assert from_text("shop.test.") in load(tmp_path / "rrdns.yaml").config.zones
+
+
 def test_a_directory_is_no_pattern(path: Path) -> None:
     path.write_text(OF_FILES.replace('"*.zone"', '"."'))
     messages = [str(each) for each in load(path, tolerant=True).problems]
