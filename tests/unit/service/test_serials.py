@@ -1,5 +1,6 @@
 """Tests SOA serials across many publishes, restarts, clock changes and restored backups."""
 
+import asyncio
 import os
 import shutil
 from collections.abc import AsyncIterator, Mapping
@@ -19,7 +20,7 @@ from rrdns.features.dnssec.key_directory import KeyFileError
 from rrdns.features.secondaries.catalog_changes import is_provisional
 from rrdns.model.assessment import Assessment
 from rrdns.model.index import targets_of
-from rrdns.model.names import from_text
+from rrdns.model.names import ROOT, from_text
 from rrdns.model.packed_zones import contents_of
 from rrdns.model.serials import is_newer
 from rrdns.model.targets import TargetKey
@@ -408,3 +409,33 @@ async def test_a_list_that_arrives_before_the_keys_raises_no_serial(
     before = await serials_after_start(is_early=False)
     clock.now += 1000
     assert await serials_after_start(is_early=True) == before
+
+
+async def test_a_crash_during_the_start_keeps_the_saved_catalog_serial(clock, path, monkeypatch):
+    """A domain that is gone since the last save must not cause one before the first table."""
+    file, compared = SerialFile(path.parent / "state"), asyncio.Event()
+    compare = ZoneSerials._compare_members
+
+    async def compare_and_tell(self: ZoneSerials) -> None:
+        await compare(self)
+        compared.set()
+
+    monkeypatch.setattr(ZoneSerials, "_compare_members", compare_and_tell)
+    async with running(path):
+        await compared.wait()
+    before = file.load()
+    assert before.catalog is not None
+    assert ROOT not in before.gone
+
+    write(path, "[customer.test,", "[other.test,")
+    compared.clear()
+    async with AsyncExitStack() as stack:
+        server = Running(path)
+        await server.zone_serials.start(stack)
+        await compared.wait()
+        assert not server.zone_serials._saver._is_dirty
+        assert file.load().catalog == before.catalog
+        # The save is only postponed.
+        server.publisher.begin()
+        await until(lambda: ROOT in file.load().gone)
+        assert file.load().catalog[0] == server.serials()[3]
