@@ -18,6 +18,8 @@ _MAX_BYTES = 0xFF00
 _TOO_LONG = (
     f"the record's data is longer than the limit of {_MAX_BYTES} bytes (a DNS message holds 65535)"
 )
+# Parsing does no I/O, so these come from an import, and say nothing about a record.
+IMPORT_ERRORS = (ImportError, OSError)
 _ADDRESSES = {A: "IPv4", AAAA: "IPv6"}
 _DOTS = re.compile("(?<!\\\\)[.\u3002\uff0e\uff61]")
 
@@ -27,6 +29,8 @@ def name_from_text(text: str, origin: Name | None) -> Name:
     if not text.isascii():
         try:
             text = ".".join(encode_label(label).decode() for label in _DOTS.split(text))
+        except IMPORT_ERRORS:
+            raise
         except Exception as error:
             raise ValueError(f"{text!r} is not a valid internationalised name: {error}") from error
     return names.from_text(text, origin)
@@ -42,9 +46,11 @@ def parse_rdata(rrtype: int, text: str, origin: Name) -> bytes:
         raise ValueError(f"{type_text(rrtype)} is not a record type that a zone can contain")
     try:
         wire = read_rdata(rrtype, text, origin)
+    except IMPORT_ERRORS:
+        raise
     except Exception as error:
         raise ValueError(f"invalid {type_text(rrtype)} record data: {in_words(error)}") from error
-    if rrtype in LOOSE and not _is_whole(rrtype, wire):
+    if rrtype in LOOSE and _text_if_whole(rrtype, wire) is None:
         raise ValueError(f"the data of this {type_text(rrtype)} record is cut off, or too long")
     return wire
 
@@ -60,8 +66,8 @@ def read_rdata(rrtype: int, text: str, origin: Name) -> bytes:
             return plain
     try:
         rdata = read_any(rrtype, text, origin)
-    except Exception:
-        if rrtype in _ADDRESSES:
+    except Exception as error:
+        if rrtype in _ADDRESSES and not isinstance(error, IMPORT_ERRORS):
             raise ValueError(f"this is not an {_ADDRESSES[rrtype]} address") from None
         raise
     if len(rdata) > _MAX_BYTES:
@@ -71,18 +77,17 @@ def read_rdata(rrtype: int, text: str, origin: Name) -> bytes:
 
 def rdata_text(rrtype: int, rdata: bytes) -> str:
     """Return RDATA in presentation format; malformed data in RFC 3597's hexadecimal form."""
+    text = _text_if_whole(rrtype, rdata)
+    return f"\\# {len(rdata)} {rdata.hex()}".rstrip() if text is None else text
+
+
+def _text_if_whole(rrtype: int, rdata: bytes) -> str | None:
     try:
         return any_text(rrtype, rdata)
+    except IMPORT_ERRORS:
+        raise
     except Exception:
-        return f"\\# {len(rdata)} {rdata.hex()}".rstrip()
-
-
-def _is_whole(rrtype: int, rdata: bytes) -> bool:
-    try:
-        any_text(rrtype, rdata)
-    except Exception:
-        return False
-    return True
+        return None
 
 
 def in_words(error: Exception) -> str:

@@ -7,6 +7,7 @@ from contextlib import contextmanager, suppress
 from functools import partial
 from itertools import count
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 
@@ -184,3 +185,16 @@ def test_a_directory_that_appears_during_a_write_loses_nothing(tmp_path, obstruc
         contents = [path.read_text() for path in state.rglob("*") if path.is_file()]
         assert any("saved" in each for each in contents), number
     assert number > 0
+
+
+def test_a_file_is_not_set_aside_because_its_library_cannot_be_imported(tmp_path):
+    path = tmp_path / "zones.sqlite"
+    path.write_text("intact")
+    read = Mock(side_effect=ImportError("No module named '_sqlite3'"))
+    assert guard(path).load(read) is None
+    guard(path).inspect()
+    assert [*tmp_path.iterdir()] == [path]
+    assert problems(tmp_path) == [("zones.sqlite", "unreadable")]
+    read.side_effect = None
+    guard(path).inspect()
+    assert problems(tmp_path) == []
