@@ -62,6 +62,9 @@ class RecordedHistory(Component):
             self._saver.note_change()
 
     def _on_publish(self, _before: Table, after: Table) -> None:
+        if not self._publisher.has_begun:
+            # A domain list came before the verdicts and drains. Nothing is served yet.
+            return
         if self.recorder.record(after.snapshot, self._now()) and self._saver is not None:
             self._saver.note_change()
         self._host_log.record(after.snapshot.answers)

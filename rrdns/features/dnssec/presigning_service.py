@@ -144,7 +144,9 @@ class PresigningService(Component):
         """Compute the missing signatures, starting with the domains that have been queried."""
         snapshot, now = self._publisher.table.snapshot, time.time()
         if not any(name in snapshot.signed for name in snapshot.profiles):
-            self._presignatures, self.pending = NO_PRESIGNATURES, {}
+            # During the start, a domain list may have been published before the keys were read.
+            if self._publisher.has_begun:
+                self._presignatures, self.pending = NO_PRESIGNATURES, {}
             return
         is_all, self._is_all_due = self._is_all_due, False
         task = await in_background(Task, snapshot)

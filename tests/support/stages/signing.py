@@ -1,7 +1,9 @@
 """A `Publisher` with DNSSEC signing, a temporary state directory and a fake clock."""
 
+import asyncio
 import time
 from contextlib import AsyncExitStack
+from dataclasses import replace
 from pathlib import Path
 
 from rrdns.config.files.loader import load
@@ -39,7 +41,7 @@ class SigningStage:
     def write(self, dnssec: str = "") -> None:
         self.path.write_text(TEXT.format(directory=self.directory, dnssec=dnssec))
 
-    async def start(self) -> Publisher:
+    async def start(self, *, has_early_list: bool = False) -> Publisher:
         inputs = Inputs(
             sign=lambda config, index, snapshot: self.signing.sign(config, index, snapshot),
             signed=lambda snapshot: self.signing.signed(snapshot),
@@ -55,8 +57,12 @@ class SigningStage:
         )
         self.presigning = PresigningService(publisher, self.signing, state_directory)
         await state_directory.start(self.stack)
+        if has_early_list:
+            await publisher.revise(lambda config: replace(config, domains=dict(config.domains)))
         await self.signing.start(self.stack)
         await self.presigning.start(self.stack)
+        # In a server, further components start here, so the new tasks take their first steps.
+        await asyncio.sleep(0)
         publisher.begin()
         self.publisher = publisher
         return publisher

@@ -1,4 +1,4 @@
-"""Tests that the history notices a step of the clock."""
+"""Tests what the history records at a step of the clock, and during the start."""
 
 from contextlib import AsyncExitStack
 from types import SimpleNamespace
@@ -18,7 +18,7 @@ async def test_a_step_of_the_clock_is_not_outage_time(monkeypatch):
 
     set_clocks(1000, 0)
     component = history.RecordedHistory(
-        SimpleNamespace(listen=listeners.append), lambda: None, {}.get
+        SimpleNamespace(listen=listeners.append, has_begun=True), lambda: None, {}.get
     )
     await component.start(AsyncExitStack())
     (publish,) = listeners
@@ -28,3 +28,18 @@ async def test_a_step_of_the_clock_is_not_outage_time(monkeypatch):
     events = component.recorder.history().events
     outages = [each for each in events if each.subject.kind is Kind.OUTAGE]
     assert {each.duration_seconds(9000) for each in outages} == {30}
+
+
+async def test_a_table_that_is_not_served_yet_leaves_the_saved_history_alone():
+    listeners = []
+    publisher = SimpleNamespace(listen=listeners.append, has_begun=False)
+    component = history.RecordedHistory(publisher, lambda: None, {}.get)
+    await component.start(AsyncExitStack())
+    saved = component.recorder.history()
+    component.recorder.restore(saved, 1000)
+    (publish,) = listeners
+    publish(None, cluster())
+    assert component._state_to_save() == (saved, 1000)
+    publisher.has_begun = True
+    publish(None, cluster())
+    assert Kind.OUTAGE in {each.subject.kind for each in component.recorder.history().events}

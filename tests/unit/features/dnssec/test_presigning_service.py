@@ -54,8 +54,9 @@ async def world(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> AsyncIterato
         yield Stage(tmp_path, stack)
 
 
+@pytest.mark.parametrize("has_early_list", [False, True])
 async def test_all_domains_are_signed_and_found_again_after_a_restart(
-    world: Stage, monkeypatch: pytest.MonkeyPatch
+    world: Stage, monkeypatch: pytest.MonkeyPatch, has_early_list: bool
 ) -> None:
     monkeypatch.setattr(module, "_PIECE", 8)
     publisher = await world.start()
@@ -67,7 +68,7 @@ async def test_all_domains_are_signed_and_found_again_after_a_restart(
     made = sorted(publisher.table.snapshot.presignatures)
     async with AsyncExitStack() as stack:
         world.stack = stack
-        again = await world.start()
+        again = await world.start(has_early_list=has_early_list)
         assert sorted(again.table.snapshot.presignatures) == made
 
 
