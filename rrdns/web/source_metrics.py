@@ -37,7 +37,7 @@ SOURCE_FAMILIES = (
            "Time since a source's domain list was last known to be up to date.",
            ("source",), _source_age),
     Family("rrdns_source_held_back", "gauge",
-           "1 while a domain list that lost many domains awaits an operator's confirmation.",
+           "1 while a domain list that lost domains awaits an operator's confirmation.",
            ("source",), _source_held_back),
     Family("rrdns_source_failures_total", "counter",
            "Failed attempts to fetch a domain list, by reason.",
