@@ -6,7 +6,7 @@ from html import escape
 from itertools import groupby
 from typing import Final
 
-from rrdns.health.history import TIMELINE_MINUTES, History, Kind, Minute
+from rrdns.health.history import TIMELINE_MINUTES, Event, History, Kind, Minute
 from rrdns.web.history import columns, entry
 from rrdns.web.html_table import html_table, message_html, state_html
 
@@ -63,17 +63,25 @@ def _description(minutes: Sequence[Minute]) -> str:
 
 
 def recent_events(history: History, now: float) -> Iterator[str]:
-    """Yield the section with the latest events, newest first; nothing if there are none."""
+    """Yield the section with all ongoing events and the latest others, newest first, if any."""
     events = history.between(0.0, now)
     if not events:
         return
-    rows = []
-    for event in reversed(events[-_RECENT_EVENTS:]):
-        start, duration, kind, subject, reason = columns(entry(event, now))
-        state = state_html(_STYLES[event.subject.kind][0], kind)
-        rows.append((f"{start} UTC", state, escape(subject), duration, message_html(reason)))
+    ongoing = [event for event in reversed(events) if event.end is None]
+    finished = [event for event in reversed(events) if event.end is not None]
+    shown = ongoing + finished[: max(0, _RECENT_EVENTS - len(ongoing))]
+    shown.sort(key=lambda event: -event.start)
     yield "<h2>Recent events</h2>\n"
     headers = ("start", "event", "node or host", "duration", "reason")
-    yield from html_table(headers, rows, "plain events")
-    if (older := len(events) - _RECENT_EVENTS) > 0:
-        yield f'<p class="soft">{older} more in the last 30 days: run rrdns history.</p>\n'
+    yield from html_table(headers, (_row(event, now) for event in shown), "plain events")
+    if more := len(events) - len(shown):
+        link = f'<a href="api/v1/history">{more} more in the last 30 days (JSON)</a>'
+        yield f'<p class="soft">{link}</p>\n'
+
+
+def _row(event: Event, now: float) -> Sequence[str]:
+    start, duration, kind, subject, reason = columns(entry(event, now))
+    state = state_html(_STYLES[event.subject.kind][0], kind)
+    is_typed = event.subject.kind in (Kind.DRAIN, Kind.FORCED_UP)
+    reason = escape(reason) if is_typed else message_html(reason)
+    return f"{start} UTC", state, escape(subject), duration, reason

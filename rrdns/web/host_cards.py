@@ -34,9 +34,11 @@ def _family(host: HostEntry, entries: Mapping[str, NodeEntry]) -> str:
         body = f'<p class="soft">no {family} address is returned</p>'
     # The keys of `leads` are all addresses of the host, whether it returns them or not.
     elif left_out := [address for address in host["leads"] if address not in addresses]:
-        body += f'<p class="soft">left out: {breakable(abridged(left_out, SHOWN))}</p>'
+        names = [f"{address} ({entries[address]['node']})" for address in left_out]
+        body += f'<p class="soft">left out: {breakable(abridged(names, SHOWN))}</p>'
     if host["failopen"]:
-        body += f"<p>failing open: too few {family} addresses are healthy</p>"
+        why = f"too few {family} addresses are healthy, so others are returned too"
+        body += f"<p>failing open: {why}</p>"
     return body
 
 

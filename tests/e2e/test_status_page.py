@@ -22,7 +22,7 @@ from rrdns.web.replies import with_headers
 from rrdns.web.sockets import bind_tcp, tcp_endpoint
 from rrdns.web.view import View
 
-pytestmark = [pytest.mark.slow, pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 GROUND = "getComputedStyle(document.body).backgroundColor"
 
@@ -39,7 +39,7 @@ class Server:
     async def answer(self, request):
         self.asked.append(request.path)
         now = self.backend.now
-        self.backend.now = replace(now, generation=now.generation + 1)
+        self.backend.now = replace(now, generation=now.generation + 1, unix_now=now.unix_now + 1)
         reply = await make_app(self.backend)(request)
         if self.policy is None:
             return reply
@@ -93,7 +93,7 @@ def test_it_refreshes_itself_and_requests_nothing_else(tmp_path: Path) -> None:
     assert set(server.asked) == {"/"}
     # Each request returns a higher generation number, and the page must show the latest.
     assert f"<dd>{7 + len(server.asked)}</dd>" in page
-    assert '<span id="stale"></span>' in page
+    assert '<div id="stale" role="alert"></div>' in page
 
 
 def test_it_is_whole_without_javascript(tmp_path: Path) -> None:

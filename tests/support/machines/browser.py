@@ -17,8 +17,10 @@ from support.waiting import until
 OPTIONS = [
     "--headless", "--no-sandbox", "--disable-gpu", "--disable-quic", "--no-first-run",
     "--disable-background-networking", "--disable-component-update", "--disable-sync",
-    "--hide-scrollbars", "--disable-dev-shm-usage",
+    "--hide-scrollbars", "--disable-dev-shm-usage", "--no-proxy-server",
+    "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1",
 ]  # fmt: skip
+_CLOCK = Path(__file__).with_name("browser_clock.js").read_text(encoding="utf-8")
 # A script that returns the page's content width and the text of the first element that overflows.
 _MEASURE = """\
 (() => {
@@ -52,9 +54,29 @@ class Tab:
         await self._order("Page.navigate", url=url)
         await until(lambda: self.run("document.readyState == 'complete'"), f"loading {url}")
 
+    async def use_fake_clock(self) -> None:
+        """Give each page that is loaded from now on the `clock` of browser_clock.js."""
+        await self._order("Page.enable")
+        await self._order("Page.addScriptToEvaluateOnNewDocument", source=_CLOCK)
+
+    async def hide(self) -> None:
+        """Open another tab in front of this one."""
+        await self._order("Target.createTarget", url="about:blank")
+        await until(lambda: self.run("document.hidden"), "hiding the tab")
+
+    async def reveal(self) -> None:
+        await self._order("Page.bringToFront")
+        await until(lambda: self.run("!document.hidden"), "revealing the tab")
+
+    async def paint(self) -> None:
+        """Wait until the browser has laid out and drawn the page."""
+        frames = "new Promise((done) => requestAnimationFrame(() => requestAnimationFrame(done)))"
+        await self._order("Runtime.evaluate", expression=frames, awaitPromise=True)
+
     async def run(self, script: str) -> Any:
         """Run a script in the page and return its value, None if it has none."""
         done = await self._order("Runtime.evaluate", expression=script)
+        assert "exceptionDetails" not in done, done
         return done["result"].get("value")
 
     async def width(self) -> tuple[int, str]:

@@ -81,13 +81,14 @@ def read(view: View) -> Reader:
 
 def test_it_shows_nodes_hosts_and_timings() -> None:
     text = read(cluster()).text
-    assert "server2 primary 192.0.2.21:25 down not in rotation" in text
-    assert "[2001:db8::21]:25 down in rotation" in text
+    assert "server2 primary 192.0.2.21:25 down , not in rotation" in text
+    assert "[2001:db8::21]:25 down , but still in rotation" in text
+    assert "192.0.2.11:25 up , in rotation" in text
     assert "sent no greeting in time (10004 ms, 2s ago)" in text
     assert "ok: 250 mx ready (3 ms, 2s ago)" in text
     assert ("span", {"title": "connect 1 ms, ehlo 2 ms"}) in read(cluster()).tags
     assert "not checked yet" in text
-    assert "mx1.example.com 192.0.2.11 server1 left out: 192.0.2.21" in text
+    assert "mx1.example.com 192.0.2.11 server1 left out: 192.0.2.21 (server2)" in text
     assert "domains served 1" in text
 
 
@@ -110,6 +111,45 @@ def test_the_strip_claims_nothing_about_minutes_without_data() -> None:
     history = History([], {Place("server1", "primary", "192.0.2.11", 25): UNIX_NOW - 120})
     text = read(make_view(one, history=history)).text
     assert "up in 2 of the last 60 minutes; no data in 58" in text
+
+
+def test_ongoing_events_are_never_pushed_out() -> None:
+    def event(kind, number, start, end=None):
+        return Event(Subject(kind, Place(f"node{number}", "primary", "192.0.2.1", 25)), start, end)
+
+    finished = [event(Kind.OUTAGE, n, UNIX_NOW - 100 + n, UNIX_NOW - 50) for n in range(12)]
+    ongoing = [event(Kind.DRAIN, 20, UNIX_NOW - 800), event(Kind.OUTAGE, 21, UNIX_NOW - 900)]
+    reader = read(replace(cluster(), history=History([*finished, *ongoing])))
+    assert re.findall(r"node(\d+)", reader.text) == [*map(str, range(11, 3, -1)), "20", "21"]
+    assert "4 more in the last 30 days" in reader.text
+    assert ("a", {"href": "api/v1/history"}) in reader.tags
+    many = [event(Kind.OUTAGE, n, UNIX_NOW - 900) for n in range(15)]
+    text = read(replace(cluster(), history=History([*finished, *many]))).text
+    assert text.count(", ongoing") == 15
+    assert "12 more in the last 30 days" in text
+
+
+def test_the_reason_of_a_drain_stands_once_at_the_top_as_typed() -> None:
+    reason = "run  `fsck` <now>: "
+    one = host("mx1.example.com.", member("server1", "primary", "192.0.2.11"))
+    drain = Subject(Kind.DRAIN, Place("server1", "primary", "192.0.2.11", 25))
+    view = make_view(
+        one,
+        overrides={("server1", None): Override(Verdict.DOWN, UNIX_NOW - 60, None, reason)},
+        history=History([Event(drain, UNIX_NOW - 60, None, reason)]),
+    )
+    top, rest = render(view).split("<h2>Nodes")
+    assert top.count("fsck") == 1
+    assert "server1 was drained by an operator (1m ago)" in top
+    assert "run  `fsck` &lt;now&gt;: </p>" in top
+    assert "run  `fsck` &lt;now&gt;: </td>" in rest
+
+
+def test_the_hint_for_a_total_outage_names_the_port() -> None:
+    one = member("server1", "primary", "192.0.2.11", port=2525)
+    states = {one.target.key: state(Verdict.DOWN, ProbeResult(Reason.TIMEOUT, "connect"))}
+    text = read(make_view(host("mx1.example.com.", one), states=states)).text
+    assert re.findall(r"port (\d+)", text) == ["2525", "2525"]
 
 
 def test_nodes_come_first_and_every_field_has_a_label() -> None:
@@ -142,6 +182,7 @@ def test_trouble_has_a_banner() -> None:
     down = {"192.0.2.11": Assessed.DOWN}
     open_to_all = read(make_view(one, out=down, failopen=True)).text
     assert "mx1.example.com (IPv4): failing open, because too few" in open_to_all
+    assert "Failing open : an MX name has too few healthy addresses, so it also" in open_to_all
     view = make_view(one, out=down)
     assert "mx1.example.com (IPv4): no healthy address of its own" in read(view).text
     assert "<title>(act now) rrdns</title>" in render(view)
@@ -184,9 +225,10 @@ def test_nothing_from_outside_becomes_markup() -> None:
         overrides={(evil, evil): Override(Verdict.UP, UNIX_NOW, None, evil)},
     )
     refused = replace(view.reload, last_successful=False, last_error=evil)
-    reader = read(replace(view, reload=refused))
+    reader = read(replace(view, reload=refused, name=evil))
     assert sum(tag == "script" for tag, _ in reader.tags) == 1
-    assert reader.text.count("alert(") == 8
+    assert dict(reader.tags)["body"]["data-name"] == evil
+    assert reader.text.count("alert(") == 10
     assert sum("alert(" in attributes.get("title", "") for _, attributes in reader.tags) == 1
 
 
