@@ -16,6 +16,7 @@ from collections.abc import Iterator, Sequence
 from typing import Any, NamedTuple
 
 from rrdns.model.settings import Limits
+from rrdns.process.listeners import stop_accepting
 from rrdns.server.connection_limits import ConnectionLimiter
 from rrdns.server.loops import Executor
 from rrdns.server.misses import Later, Misses
@@ -106,8 +107,7 @@ class TcpServer:
 
         A client that does not read its replies is disconnected after a second.
         """
-        for server in self._servers:
-            server.close()
+        await stop_accepting(*self._servers)
         if self._sweeper is not None:
             self._sweeper.cancel()
             with contextlib.suppress(asyncio.CancelledError):

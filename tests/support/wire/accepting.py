@@ -1,7 +1,11 @@
 """Helpers with which a test server closes every connection, however abruptly it stops."""
 
 import asyncio
+import socket
 from collections.abc import Callable, Coroutine
+
+from rrdns.process.listeners import stop_accepting
+from support.waiting import DEADLINE_SECONDS
 
 Serve = Callable[[asyncio.StreamReader, asyncio.StreamWriter], Coroutine[None, None, None]]
 
@@ -29,16 +33,17 @@ def accepting(serve: Serve) -> Callable[[asyncio.StreamReader, asyncio.StreamWri
 
 
 async def stop_listening(*servers: asyncio.Server) -> None:
-    """Close servers to which a client may be connecting right now.
-
-    asyncio sets an accepted connection up in the next iterations of the loop, and leaks it if the
-    server is closed in between.
-    """
-    for server in servers:
-        for listener in server.sockets:
-            asyncio.get_running_loop().remove_reader(listener.fileno())
-    # A connection needs up to three iterations to get its transport, reach its handler and close.
-    for _ in range(4):
+    """Close servers to which a client may be connecting right now."""
+    await stop_accepting(*servers)
+    # The last connection needs two more iterations to reach its handler and close.
+    for _ in range(2):
         await asyncio.sleep(0)
-    for server in servers:
-        server.close()
+
+
+def is_closed_by_server(client: socket.socket) -> bool:
+    """Return whether a connection ends while the event loop stands still."""
+    client.settimeout(DEADLINE_SECONDS)
+    try:
+        return client.recv(1) == b""
+    except ConnectionResetError:
+        return True

@@ -20,6 +20,7 @@ from support.stages.tcp import (
     short_packets,
 )
 from support.waiting import until
+from support.wire.accepting import is_closed_by_server
 from support.wire.queries import make_query
 from support.worlds.tables import TCP4, TCP6, expected, rcode
 
@@ -229,3 +230,13 @@ async def test_close_does_not_wait_for_a_client_that_does_not_read(
 
 async def test_a_server_that_never_started_closes() -> None:
     await TcpServer(STRANGERS, PythonExecutor(compile_table(SNAPSHOT, 1))).close()
+
+
+@pytest.mark.parametrize("iterations", range(6))
+async def test_close_ends_a_connection_that_is_being_accepted(kind: str, iterations: int) -> None:
+    async with serving(kind) as stage:
+        with socket.create_connection(stage.place) as client:
+            for _ in range(iterations):
+                await asyncio.sleep(0)
+            await stage.server.close()
+            assert is_closed_by_server(client)
