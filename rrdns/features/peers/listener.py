@@ -35,6 +35,12 @@ class PeerListener:
         self._call = call
         self._tickets = tickets
         self._loop = asyncio.get_running_loop()
+        self._is_closed = False
+
+    def close(self) -> None:
+        """Leave all requests unanswered; their connections end when the DNS server stops."""
+        self._is_closed = True
+        self.tasks.cancel()
 
     def receive(self, packet: bytes, query: Query, asker: Asker) -> bytes | Later:
         """Return a refusal, or the function that carries out the request; for any thread.
@@ -62,7 +68,11 @@ class PeerListener:
             message = encode_response(query, encode_reply(result), snapshot, asker, chain.octets)
             send(chain.sign(message, int(time.time())))
 
-        self._loop.call_soon_threadsafe(lambda: self.tasks.start(reply(), "peer-request"))
+        def begin() -> None:
+            if not self._is_closed:
+                self.tasks.start(reply(), "peer-request")
+
+        self._loop.call_soon_threadsafe(begin)
 
     async def _carry_out(self, query: Query) -> Message:
         try:

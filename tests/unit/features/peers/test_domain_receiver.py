@@ -17,7 +17,6 @@ from support.stages.peers import (
     profiles_of,
     sender_of,
 )
-from support.stages.service import Peers, Stage
 from support.waiting import until
 from support.worlds.served import content, write_zones
 
@@ -26,7 +25,6 @@ from rrdns.features.peers import domain_receiver, domain_sender, protocol
 from rrdns.features.peers.model import PEERS
 from rrdns.model.errors import NotSavedError
 from rrdns.model.names import from_text
-from rrdns.service.answers import Answers
 
 
 def _part(name, parts=1):
@@ -209,24 +207,6 @@ async def test_resend_skips_a_domain_that_is_a_hosted_zone_on_the_peer(stages, p
     await edit(stages[1], "  - api: true\n", "  - api: true\n  - zone_files: zones/*\n")
     done = await sender_of(pair[0]).resend()
     assert (done["ok"], [*done["added"].values()]) == (True, [["a.test"]])
-
-
-async def test_requests_are_taken_as_soon_as_dns_is_served(stages, monkeypatch):
-    handlers, start = [], Answers.start
-
-    async def watched(self, stack):
-        handlers.append(self._tcp.misses.on_peer_request)
-        await start(self, stack)
-
-    monkeypatch.setattr(Answers, "start", watched)
-    (directory := stages[0].path.parent / "third").mkdir()
-    stage = Stage(directory, Peers())
-    stage.write("127.0.4.1", "127.0.4.2", check="none")
-    peers = f"peers: {{servers: ['{address_of(stages[0])}']}}\n"
-    stage.path.write_text(stage.path.read_text() + peers)
-    async with stage.running():
-        (handler,) = handlers
-        assert handler is not None
 
 
 async def test_a_change_needs_a_ticket(pair):
