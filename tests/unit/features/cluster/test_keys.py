@@ -44,11 +44,11 @@ def test_members_are_read_back() -> None:
         b"{}",
         b"[" * 4000,
         b"x" * 5000,
-        b'{"quorum": [], "id": 1, "since": 1, "version": 1}',
-        b'{"quorum": 1, "id": "1", "since": "x", "version": "1"}',
-        b'{"quorum": 1, "id": 1, "since": 1, "version": "1"}',
-        b'{"quorum": true, "id": "1", "since": 1, "version": "1"}',
-        b'{"quorum": "most", "id": "1", "since": 1, "version": "1"}',
+        b'{"quorum": [], "id": 1, "since": 1, "version": 1, "alerts": true}',
+        b'{"quorum": 1, "id": "1", "since": "x", "version": "1", "alerts": true}',
+        b'{"quorum": 1, "id": 1, "since": 1, "version": "1", "alerts": true}',
+        b'{"quorum": true, "id": "1", "since": 1, "version": "1", "alerts": true}',
+        b'{"quorum": "most", "id": "1", "since": 1, "version": "1", "alerts": true}',
     ],
 )
 def test_an_invalid_member_is_parsed_as_none(value: bytes) -> None:

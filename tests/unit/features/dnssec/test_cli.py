@@ -22,7 +22,9 @@ ZONE = {
     "parent": {"state": "not asked", "why": "the resolver gives no answer"},
     "next": {"text": "nothing to do", "at": None},
     "records": {"sha256": ["9369 13 2 AB"], "sha384": ["9369 13 4 CD"], "dnskey": ["257 3 13 EF"]},
+    "unsigned_until": None,
 }
+NO_WARNINGS = {"troubles": [], "others": []}
 SHOWN = """\
 example.com: signed, signatures valid for 10.0 days or longer
   key 9369 (algorithm 13, flags 257): signs
@@ -32,14 +34,14 @@ example.com: signed, signatures valid for 10.0 days or longer
 
 
 def test_status(rrdns: Rrdns, stub: ControlStub) -> None:
-    stub.replies["GET", PLACE] = 200, {"zones": [ZONE]}
-    stub.replies["GET", f"{PLACE}/example.com"] = 200, ZONE
+    stub.replies["GET", PLACE] = 200, {**NO_WARNINGS, "zones": [ZONE]}
+    stub.replies["GET", f"{PLACE}/example.com"] = 200, ZONE | NO_WARNINGS
     assert rrdns("dnssec", "status").stdout == SHOWN
     assert rrdns("dnssec", "status", "example.com").stdout == SHOWN
     assert '"tag": 9369' in rrdns("dnssec", "status", "--json").stdout
-    stub.replies["GET", PLACE] = 200, {"zones": []}
+    stub.replies["GET", PLACE] = 200, {**NO_WARNINGS, "zones": []}
     assert "no zone is signed: set `dnssec: true`" in rrdns("dnssec", "status").stdout
-    stub.replies["GET", PLACE] = 200, {"zones": [], "troubles": ["its key is gone"]}
+    stub.replies["GET", PLACE] = 200, {**NO_WARNINGS, "zones": [], "troubles": ["its key is gone"]}
     assert rrdns("dnssec", "status").stdout == "its key is gone\n"
 
 
@@ -54,7 +56,7 @@ def test_status(rrdns: Rrdns, stub: ControlStub) -> None:
 def test_records_for_the_parent(
     rrdns: Rrdns, stub: ControlStub, words: tuple[str, ...], shown: str
 ) -> None:
-    stub.replies["GET", f"{PLACE}/example.com"] = 200, ZONE
+    stub.replies["GET", f"{PLACE}/example.com"] = 200, ZONE | NO_WARNINGS
     assert rrdns("dnssec", "ds", "example.com", *words).stdout == shown
 
 
@@ -62,8 +64,8 @@ def test_records_for_the_parent(
 def test_ds_warns_of_unsigned_answers(rrdns: Rrdns, stub: ControlStub, names: tuple[str]) -> None:
     for until in (None, 4_000_000_000):
         zone = {**ZONE, "unsigned_until": until}
-        stub.replies["GET", PLACE] = 200, {"zones": [zone]}
-        stub.replies["GET", f"{PLACE}/customer.test"] = 200, zone
+        stub.replies["GET", PLACE] = 200, {**NO_WARNINGS, "zones": [zone]}
+        stub.replies["GET", f"{PLACE}/customer.test"] = 200, zone | NO_WARNINGS
         done = rrdns("dnssec", "ds", *names)
         name, _, record = done.stdout.partition(". ")
         assert (done.exit_code, record) == (0, "IN DS 9369 13 2 AB\n")
