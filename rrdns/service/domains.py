@@ -28,8 +28,8 @@ from rrdns.model.zones import Profile
 from rrdns.process.threads import in_background
 from rrdns.service.lists.diff import ZONE_FILES, updates
 from rrdns.service.lists.domain_lists import DomainLists
+from rrdns.service.lists.domain_log import warn_by_name
 from rrdns.service.lists.fetched_lists import FetchedLists
-from rrdns.service.lists.name_log import warn_by_name
 from rrdns.service.publisher import Publisher
 from rrdns.service.reload.activation import Accept
 from rrdns.service.reload.reloads import Reloads

@@ -31,7 +31,7 @@ from rrdns.model.sources import API
 from rrdns.model.zones import Profile
 from rrdns.process.tasks import Tasks
 from rrdns.service.features import Context
-from rrdns.service.lists.name_log import warn_by_name
+from rrdns.service.lists.domain_log import warn_by_name
 
 _log = logging.getLogger("rrdns")
 

@@ -3,20 +3,32 @@
 import asyncio
 import logging
 from collections import defaultdict
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import AsyncExitStack, suppress
+from itertools import islice
+from pathlib import Path
+from typing import NamedTuple
 
+from rrdns.config.files.loader import LoadResult
 from rrdns.config.lists.domain_set import CONFIGURATION
+from rrdns.config.lists.domains import parse_domain_file
+from rrdns.config.lists.outline import Outline
 from rrdns.config.lists.served import Served
-from rrdns.model.names import Name
+from rrdns.model.names import Name, to_bare_text
 from rrdns.model.settings import Config
 from rrdns.model.sources import API
 from rrdns.process.threads import in_background
 from rrdns.service.component import Component
-from rrdns.service.lists.diff import Update, is_small_change, profile_name, updates
-from rrdns.service.lists.last_run import LastRun
-from rrdns.service.lists.name_log import log_names
+from rrdns.service.lists.diff import (
+    MAX_NAMES,
+    ZONE_FILES,
+    Update,
+    is_small_change,
+    profile_name,
+    updates,
+)
 from rrdns.service.publisher import Publisher
+from rrdns.store.accepted import AcceptedFile
 
 _log = logging.getLogger("rrdns.sources")
 
@@ -24,13 +36,73 @@ _log = logging.getLogger("rrdns.sources")
 _PAUSE_SECONDS = 5.0
 # How long a stop waits for the last comparison.
 _LAST_SECONDS = 1.0
+# About 1 KB, which syslog and container runtimes do not cut.
+_NAMES_PER_LINE = 50
 _UPDATED = "event=domains_updated source=%s added=%d removed=%d"
 _ADDED = "event=domains_added source=%s names=%s%s"
 _REMOVED = "event=domains_removed source=%s names=%s%s"
 _REASSIGNED = "event=domains_profile_changed source=%s profile=%s names=%s%s"
 
+# `compare_with_accepted` of `service/cold_start.py`, which imports this package.
+type _Compare = Callable[[LoadResult], tuple[object, Mapping[str, list[Name]]]]
 
-class UpdateLog(Component):
+
+class LastRun(NamedTuple):
+    """What the last run served, as far as it may have left the files while no server ran.
+
+    `texts` are the saved copies of the domain files that have changed. `lists` has the names that
+    an edit of the configuration has taken from each source. `apexes` are removed zones.
+    """
+
+    texts: Mapping[str, bytes] = {}
+    lists: Mapping[str, Sequence[Name]] = {}
+    apexes: Sequence[Name] = ()
+    source_of_zones: str = ZONE_FILES
+
+    @classmethod
+    def read(cls, loaded: LoadResult, now: Outline, compare: _Compare) -> LastRun:
+        """Read the state directory, before the start saves `loaded` and its outline `now`."""
+        config, state = loaded.config, loaded.config.server.state_directory
+        if state is None or not config.sources.keep:
+            return cls()
+        texts, saved = loaded.former_texts, AcceptedFile(Path(state))
+        outline = saved.outline(config.path)
+        if outline is None:
+            return cls(texts)
+        lists = loaded.removed
+        # A strict start has compared nothing. That is slow, so do it only after an edit.
+        if lists is None and outline.digest != now.digest and _is_edited(loaded, saved):
+            _, lists = compare(loaded)
+        apexes = [apex for apex in outline.apexes if apex not in config.zones]
+        return cls(texts, lists or {}, apexes, ZONE_FILES if loaded.zone_files else CONFIGURATION)
+
+    def removals(self, now: Served) -> dict[str, Update]:
+        """Return the domains that are no longer served, by their source."""
+        found: dict[str, Update] = {}
+        seen: set[Name] = set()
+        for source, name in self._names():
+            if name not in now.config.domains and name not in now.config.zones and name not in seen:
+                seen.add(name)
+                found.setdefault(source, Update()).removed.note(name)
+        return found
+
+    def _names(self) -> Iterator[tuple[str, Name]]:
+        for source, domains in self.lists.items():
+            yield from ((source, name) for name in domains)
+        yield from ((self.source_of_zones, apex) for apex in self.apexes)
+        for source, text in self.texts.items():
+            for piece in parse_domain_file(text):
+                yield from ((source, name) for name in piece.names)
+
+
+def _is_edited(loaded: LoadResult, saved: AcceptedFile) -> bool:
+    path = loaded.config.path
+    archive = saved.load(path, [path])
+    data, _ = archive.files.get(path, (None, 0)) if archive else (None, 0)
+    return data != loaded.originals[path].data
+
+
+class DomainLog(Component):
     """Compares what is `served` after each publish, and logs the differences."""
 
     def __init__(
@@ -105,15 +177,15 @@ class UpdateLog(Component):
         for source, update in unlogged.items():
             if update.added.count or update.removed.count:
                 _log.info(_UPDATED, source, update.added.count, update.removed.count)
-            log_names(_REMOVED, [source], back.intersection(update.removed.first), 0)
+            _log_names(_REMOVED, [source], back.intersection(update.removed.first), 0)
         for source, update in unlogged.items():
             added = update.added
-            log_names(_ADDED, [source], added.first, added.count - len(added.first))
+            _log_names(_ADDED, [source], added.first, added.count - len(added.first))
             _log_profiles(source, update, config)
         for source, update in unlogged.items():
             removed = update.removed
             gone = (name for name in removed.first if name not in back)
-            log_names(_REMOVED, [source], gone, removed.count - len(removed.first))
+            _log_names(_REMOVED, [source], gone, removed.count - len(removed.first))
 
 
 def _log_profiles(source: str, update: Update, config: Config) -> None:
@@ -128,4 +200,21 @@ def _log_profiles(source: str, update: Update, config: Config) -> None:
     groups = [*sorted(passing.items()), *sorted(present.items())]
     more = update.reassigned.count - len(update.profiles)
     for number, (profile, names) in enumerate(groups, 1):
-        log_names(_REASSIGNED, [source, profile], names, more if number == len(groups) else 0)
+        _log_names(_REASSIGNED, [source, profile], names, more if number == len(groups) else 0)
+
+
+def warn_by_name(line: str, fields: Sequence[str], names: Collection[Name]) -> None:
+    """Log a warning that names domains, with the limits of the other events."""
+    more = max(len(names) - MAX_NAMES, 0)
+    _log_names(line, fields, islice(names, MAX_NAMES), more, logging.WARNING)
+
+
+def _log_names(
+    line: str, fields: Sequence[str], some: Iterable[Name], more: int, level: int = logging.INFO
+) -> None:
+    """Log `line` with its fields for each group of names; `more` counts those left out."""
+    names = sorted(map(to_bare_text, {*some}))
+    for start in range(0, len(names), _NAMES_PER_LINE):
+        end = start + _NAMES_PER_LINE
+        rest = f" more={more}" if more and end >= len(names) else ""
+        _log.log(level, line, *fields, ",".join(names[start:end]), rest)

@@ -4,7 +4,7 @@ import asyncio
 import logging
 import time
 from collections.abc import Container, Mapping
-from contextlib import AsyncExitStack
+from contextlib import AsyncExitStack, suppress
 from dataclasses import replace
 from functools import partial
 from typing import NamedTuple
@@ -22,7 +22,6 @@ from rrdns.model.sources import API, Source
 from rrdns.process.threads import in_background
 from rrdns.service.component import Component
 from rrdns.service.lists.domain_lists import DomainLists
-from rrdns.service.lists.first_fetch import FirstLists
 from rrdns.service.publisher import Publisher
 from rrdns.service.subdomains import without_subdomains
 from rrdns.web.routes import CLIENT_HAS_LEFT
@@ -31,6 +30,11 @@ lazy from rrdns.features.domain_sources.fetcher import Texts, parse_list
 lazy from rrdns.features.domain_sources.polling import ListSource
 
 _log = logging.getLogger("rrdns.sources")
+
+# Startup waits this long for lists without a saved copy, as for the first round of health checks,
+# which runs concurrently. On a busy machine, it waits at least _MIN_SECONDS beyond that round.
+_FIRST_SECONDS = 5.0
+_MIN_SECONDS = 1.0
 
 
 class _Held(NamedTuple):
@@ -263,3 +267,35 @@ class FetchedLists(Component):
     def _forget_held(self, source: str) -> None:
         self._held.pop(source, None)
         self._shown.pop(source, None)
+
+
+class FirstLists(Component):
+    """Waits for the first fetch of new `sources`, after the health checks and before serving.
+
+    - `may_take` is set once fetched lists may be activated, which is when the components that they
+      affect have started.
+    - `were_complete` becomes true once every source has content. Until then, some customers'
+      domains are missing. It stays true when a reload adds a source.
+    """
+
+    def __init__(self, sources: Mapping[str, ListSource], publisher: Publisher) -> None:
+        self.may_take = asyncio.Event()
+        self.were_complete = False
+        self._sources = sources
+        self._publisher = publisher
+        self._until = time.monotonic() + _FIRST_SECONDS
+
+    async def start(self, stack: AsyncExitStack) -> None:  # noqa: ARG002 - there is nothing to end
+        """Wait until each source without a list has been tried once, for a few seconds at most."""
+        self.may_take.set()
+        config = self._publisher.config
+        self.adopt(config)
+        new = [each for name, each in self._sources.items() if name in config.unloaded]
+        with suppress(TimeoutError):
+            async with asyncio.timeout(max(self._until - time.monotonic(), _MIN_SECONDS)):
+                await asyncio.gather(*(each.heard.wait() for each in new))
+        await asyncio.gather(*(each.tried.wait() for each in new if each.heard.is_set()))
+
+    def adopt(self, config: Config) -> None:
+        """Note whether all sources have content now."""
+        self.were_complete |= not config.unloaded

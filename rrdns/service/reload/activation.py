@@ -18,8 +18,12 @@ from rrdns.service.component import Component
 from rrdns.service.lists.domain_lists import DomainLists
 from rrdns.service.lists.fetched_lists import FetchedLists
 from rrdns.service.publisher import Publisher
-from rrdns.service.reload.list_contents import Content, find_contents, with_moved_domains
-from rrdns.service.reload.new_sources import NewSources
+from rrdns.service.reload.list_contents import (
+    Content,
+    NewSources,
+    find_contents,
+    with_moved_domains,
+)
 from rrdns.web.routes import CLIENT_HAS_LEFT
 
 # How long a reload waits for a new source without which it would be refused. A start may include

@@ -1,7 +1,9 @@
 """The steps of `rrdns reload` and `rrdns reload --accept`, which also fetch the domain lists."""
 
+import asyncio
+import shlex
 import time
-from collections.abc import Container
+from collections.abc import Collection, Container, Iterator, Mapping
 from dataclasses import replace
 from typing import NamedTuple
 
@@ -9,15 +11,19 @@ from rrdns.config.lists.losses import losses
 from rrdns.config.lists.served import Served
 from rrdns.config.lists.shrinking import why_held_back
 from rrdns.model.domain_changes import Changes
+from rrdns.model.sources import SourceState
 from rrdns.process.threads import in_background
 from rrdns.service.accepted import AcceptedConfiguration
 from rrdns.service.domains import Domains
 from rrdns.service.lists.fetched_lists import FetchedLists
 from rrdns.service.reload.activation import Activation
-from rrdns.service.reload.refetching import fetch_again
 from rrdns.service.reload.reloads import Reloads
 from rrdns.web.routes import CLIENT_HAS_LEFT
 from rrdns.web.view import ReloadResult
+lazy from rrdns.features.domain_sources.polling import ListSource
+
+# How long a reload waits for the sources. Other reloads do not wait meanwhile.
+_FETCH_SECONDS = 3.0
 
 
 class _Start(NamedTuple):
@@ -94,7 +100,7 @@ class OperatorReloads:
         }
         if done.refused or not due:
             return done
-        warnings = await fetch_again(due.values(), start.time, self._activation.late)
+        warnings = await _fetch_again(due.values(), start.time, self._activation.late)
         found = await self._domains.changes_since(start.served)
         # The reload itself has reported the domains of the sources that it added.
         changes = [line for name, line in found.items() if name in due and name in start.followed]
@@ -112,3 +118,34 @@ def _needs_accept(before: Served, after: Served, held: Container[str]) -> bool:
         if (new := after.lists.get(name)) is not None
     )
     return any(holds) or bool(losses(before, after))
+
+
+async def _fetch_again(
+    sources: Collection[ListSource], since: float, awaited: Container[str]
+) -> list[str]:
+    """Fetch these lists now; return a warning for each that is late or has failed.
+
+    `since` is the monotonic time at which the reload began. It does not wait again for the sources
+    that it has `awaited` in vain.
+    """
+    tasks = {asyncio.create_task(each.refetch(since)): each for each in sources}
+    others = [task for task, each in tasks.items() if each.source.name not in awaited]
+    await asyncio.wait(others or tasks, timeout=_FETCH_SECONDS if others else 0)
+    warnings = []
+    for task, each in tasks.items():
+        name, state = each.source.name, each.state
+        if not task.done():
+            # This ends only the wait. The fetch goes on.
+            task.cancel()
+            warnings.append(f"{name} is still being read: its list is applied afterwards")
+        elif not task.result() and state.trouble:
+            warnings.append(f"{name} could not be fetched: {state.trouble}")
+    return warnings
+
+
+def held_back(sources: Mapping[str, SourceState], reported: Container[str]) -> Iterator[str]:
+    """Yield a warning for each source that is held back, unless an error has `reported` that."""
+    for name, state in sources.items():
+        if state.held_back and name not in reported:
+            command = shlex.join(["rrdns", "domain", "accept", name])
+            yield f"{name} is held back: {state.held_back}; to apply it: {command}"

@@ -25,7 +25,7 @@ from rrdns.features.peers import COMPONENT, domain_receiver, domain_sender, prot
 from rrdns.model.errors import NotSavedError, RefusedError
 from rrdns.model.names import from_text
 from rrdns.service.domains import Stamp
-from rrdns.service.lists import name_log
+from rrdns.service.lists import domain_log
 
 
 async def test_many_names_reach_the_peer(pair, monkeypatch):
@@ -194,7 +194,7 @@ async def test_the_log_names_the_removals_that_a_peer_has_missed(stages, pair, n
 
 
 async def test_a_stop_names_what_is_unsent(stages, pair, network, stack, caplog, monkeypatch):
-    monkeypatch.setattr(name_log, "MAX_NAMES", 60)
+    monkeypatch.setattr(domain_log, "MAX_NAMES", 60)
     network.down.add(stages[1].port)
     await pair[0].domains.add(["a.test"], "parked")
     await pair[0].domains.remove(names(70))

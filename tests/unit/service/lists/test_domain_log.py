@@ -11,9 +11,9 @@ from support.worlds.served import names, write_zones
 from rrdns.config.lists.outline import Outline
 from rrdns.features.domain_sources.command import CommandFetcher
 from rrdns.service import cold_start
-from rrdns.service.lists import diff, domain_log, name_log
-from rrdns.service.lists.last_run import LastRun
-from rrdns.service.reload import new_sources, refetching
+from rrdns.service.lists import diff, domain_log
+from rrdns.service.lists.domain_log import LastRun
+from rrdns.service.reload import commands, list_contents
 
 
 @pytest.fixture
@@ -52,7 +52,7 @@ def change(stage, fill, caplog, monkeypatch):
         async with stage.running() as service:
             await until(lambda: _lines(caplog), "the first list")
             caplog.clear()
-            (log,) = (each for each in service._order if isinstance(each, domain_log.UpdateLog))
+            (log,) = (each for each in service._order if isinstance(each, domain_log.DomainLog))
             for listed, profile in changes:
                 if profile == "main.txt":
                     fill(profile, [*names(3, "main"), *listed])
@@ -89,12 +89,12 @@ async def test_a_reload_fetches_and_the_log_names_the_removed(stage, fill, caplo
 
 async def test_changes_in_a_pause_share_an_entry(stage, fill, caplog, monkeypatch):
     monkeypatch.setattr(domain_log, "_PAUSE_SECONDS", 3600)
-    monkeypatch.setattr(name_log, "_NAMES_PER_LINE", 2)
+    monkeypatch.setattr(domain_log, "_NAMES_PER_LINE", 2)
     monkeypatch.setattr(diff, "MAX_NAMES", 3)
     async with stage.running() as service:
         await until(lambda: _lines(caplog), "the first list")
         caplog.clear()
-        (log,) = (each for each in service._order if isinstance(each, domain_log.UpdateLog))
+        (log,) = (each for each in service._order if isinstance(each, domain_log.DomainLog))
         await service.domains.add(names(5, "a"), None)
         for name in names(5, "a"):
             await until(lambda: log._last.config is service.publisher.config, "the comparison")
@@ -252,7 +252,8 @@ async def test_a_start_loads_the_last_configuration_once(stage, fill, monkeypatc
     stage.path.write_text(stage.path.read_text().replace("[customer.test]", "[other.test]"))
     monkeypatch.setattr(cold_start, "_recall", recall := Mock(wraps=cold_start._recall))
     loaded = cold_start.load_or_recall(str(stage.path))
-    last_run = LastRun.read(loaded, Outline.of(loaded.from_files, loaded.texts))
+    outline = Outline.of(loaded.from_files, loaded.texts)
+    last_run = LastRun.read(loaded, outline, cold_start.compare_with_accepted)
     assert [*last_run.removals(loaded.from_files)] == ["configuration"]
     assert recall.call_count == 1
 
@@ -270,7 +271,7 @@ async def test_a_reload_only_warns_of_a_list_that_is_not_applied(stage, fill, mo
         assert "held back: 50 of 100 domains are gone (customer50.test" in await warning()
         (stage.path.parent / "fetched.txt").unlink()
         assert "could not be fetched" in await warning()
-        monkeypatch.setattr(refetching, "_SECONDS", 0.05)
+        monkeypatch.setattr(commands, "_FETCH_SECONDS", 0.05)
         monkeypatch.setattr(CommandFetcher, "fetch", lambda _: asyncio.Event().wait())
         assert "is still being read" in await warning()
 
@@ -278,8 +279,8 @@ async def test_a_reload_only_warns_of_a_list_that_is_not_applied(stage, fill, mo
 async def test_a_reload_waits_once_for_a_source_that_has_never_loaded(stage, fill, monkeypatch):
     async with stage.running() as service:
         await until(lambda: service.ready, "the first list")
-        monkeypatch.setattr(new_sources, "_FIRST_SECONDS", 0.01)
-        monkeypatch.setattr(refetching, "_SECONDS", 3600.0)
+        monkeypatch.setattr(list_contents, "_FIRST_SECONDS", 0.01)
+        monkeypatch.setattr(commands, "_FETCH_SECONDS", 3600.0)
         hanging = "  - command: {run: [sleep, '600'], timeout: 10m}\n"
         stage.path.write_text(stage.path.read_text() + hanging)
         for count in 101, 102:

@@ -7,8 +7,8 @@ from typing import Any
 
 import pytest
 
-from rrdns.service.lists import first_fetch as firstlists
-from rrdns.service.lists.first_fetch import FirstLists
+from rrdns.service.lists import fetched_lists
+from rrdns.service.lists.fetched_lists import FirstLists
 
 
 def _source() -> Any:
@@ -42,8 +42,8 @@ async def test_a_start_waits_until_lists_are_applied() -> None:
 async def test_a_source_that_hangs_does_not_prevent_the_start(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    monkeypatch.setattr(firstlists, "_SECONDS", 0.01)
-    monkeypatch.setattr(firstlists, "_MIN_SECONDS", 0.01)
+    monkeypatch.setattr(fetched_lists, "_FIRST_SECONDS", 0.01)
+    monkeypatch.setattr(fetched_lists, "_MIN_SECONDS", 0.01)
     first = FirstLists({"hangs": _source()}, SimpleNamespace(config=_config("hangs")))
     await _start(first)
     assert not first.were_complete

@@ -17,7 +17,7 @@ from rrdns.model.errors import NoListError
 from rrdns.model.names import to_text
 from rrdns.service.cold_start import load_or_recall
 from rrdns.service.lists import fetched_lists
-from rrdns.service.reload import refetching
+from rrdns.service.reload import commands
 from rrdns.service.service import Service
 from rrdns.web.routes import CLIENT_HAS_LEFT
 
@@ -180,7 +180,7 @@ async def test_a_reload_fetches_a_held_back_list_once(site, monkeypatch, accept,
     fetch = AsyncMock(return_value={None: b""})
     monkeypatch.setattr(polling, "_PAUSE_SECONDS", 0.0)
     monkeypatch.setattr(polling, "_LONGEST_PAUSE_SECONDS", 0.0)
-    monkeypatch.setattr(refetching, "_SECONDS", 60.0)
+    monkeypatch.setattr(commands, "_FETCH_SECONDS", 60.0)
     async with site.running(FETCHED):
         site.edit("  - command", "  - profile: default\n    command")
         await site.service.reload()

@@ -14,7 +14,7 @@ from support.waiting import until
 from rrdns.cli import cli
 from rrdns.model.names import from_text
 from rrdns.service.cold_start import load_or_recall
-from rrdns.service.reload import activation, new_sources
+from rrdns.service.reload import activation, list_contents
 from rrdns.service.service import Service
 from rrdns.web.routes import CLIENT_HAS_LEFT
 
@@ -59,16 +59,16 @@ def move(stage):
 @pytest.fixture
 def long_wait(monkeypatch):
     """Make the first wait end at once; return an event that is set when the long one begins."""
-    begun, real = asyncio.Event(), new_sources.NewSources.wait_for
+    begun, real = asyncio.Event(), list_contents.NewSources.wait_for
 
     async def wait_for(*arguments):
         begun.set()
         await real(*arguments)
 
-    monkeypatch.setattr(new_sources, "_FIRST_SECONDS", 0.0)
-    monkeypatch.setattr(new_sources, "_POLL_SECONDS", 0.01)
+    monkeypatch.setattr(list_contents, "_FIRST_SECONDS", 0.0)
+    monkeypatch.setattr(list_contents, "_POLL_SECONDS", 0.01)
     monkeypatch.setattr(activation, "_NEEDED_SECONDS", 3600.0)
-    monkeypatch.setattr(new_sources.NewSources, "wait_for", wait_for)
+    monkeypatch.setattr(list_contents.NewSources, "wait_for", wait_for)
     return begun
 
 
