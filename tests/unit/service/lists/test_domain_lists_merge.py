@@ -15,7 +15,7 @@ from rrdns.config.lists.list_log import read_list
 from rrdns.model.errors import NotSavedError
 from rrdns.model.names import to_text
 from rrdns.service import state_watcher
-from rrdns.service.lists import domain_lists, list_saving
+from rrdns.service.lists import domain_lists
 from rrdns.service.reload import activation
 from rrdns.store.lists import ListFiles, kept_list
 
@@ -58,7 +58,7 @@ class ApiFile:
 def file(stage, monkeypatch):
     """The API's file, of a server that neither inspects nor saves it by the clock."""
     monkeypatch.setattr(state_watcher, "_INTERVAL_SECONDS", 3600)
-    monkeypatch.setattr(list_saving, "_AGAIN_SECONDS", 3600)
+    monkeypatch.setattr(domain_lists, "_AGAIN_SECONDS", 3600)
     return ApiFile(stage)
 
 
@@ -167,7 +167,7 @@ async def test_a_stop_finishes_a_repair_without_the_damaged_version(file, monkey
 @pytest.mark.parametrize("change", ["restore", "remove"])
 async def test_a_stop_finishes_a_rewrite(file, monkeypatch, change):
     monkeypatch.setattr(state_watcher, "_INTERVAL_SECONDS", 0.01)
-    monkeypatch.setattr(list_saving, "_AGAIN_SECONDS", 0.01)
+    monkeypatch.setattr(domain_lists, "_AGAIN_SECONDS", 0.01)
     # The first start compacts the file, so that the second one writes nothing.
     async with file.running():
         pass
