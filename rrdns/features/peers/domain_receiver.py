@@ -17,7 +17,8 @@ from rrdns.model.abridged import abridged
 from rrdns.model.errors import ConflictingChangeError, RrdnsError
 from rrdns.model.names import Name, from_text
 from rrdns.model.sources import API
-from rrdns.service.domains import Domains, Stamp
+from rrdns.service.domains import Domains
+from rrdns.service.lists.api_list import Stamp
 
 # Far longer than the sender waits for all parts of a write.
 _PARTS_SECONDS: Final = 600.0
@@ -50,7 +51,7 @@ class DomainReceiver:
         names, profile, sent = [word[0] for word in words], request["profile"], request["ticket"][1]
         now = Stamp(sent, sent, request.get("by"))
         late = {from_text(name): now._replace(made=float(at)) for name, _, at in words if at}
-        change = self._domains.change_here(names, profile, lambda name: late.get(name, now))
+        change = self._domains.api.change_here(names, profile, lambda name: late.get(name, now))
         try:
             # Requests of the control socket may share the write, so a stop must not cancel it.
             done = await asyncio.shield(change)

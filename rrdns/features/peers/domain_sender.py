@@ -144,7 +144,7 @@ class DomainSender:
         """Drop the stamps of old changes now and then, unless a peer is behind."""
         while True:
             await asyncio.sleep(_REMOVED_SECONDS)
-            entries, stamps, now = self._entries(), self._domains.stamps, time.monotonic()
+            entries, stamps, now = self._entries(), self._domains.api.stamps, time.monotonic()
             for some in batched(() if self._missed else [*stamps], _STAMPS_PER_STEP):
                 for name in some:
                     seconds = _CHANGED_SECONDS if name in entries else _REMOVED_SECONDS

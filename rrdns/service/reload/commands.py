@@ -3,9 +3,9 @@
 import asyncio
 import shlex
 import time
-from collections.abc import Collection, Container, Iterator, Mapping
+from collections.abc import Callable, Collection, Container, Iterator, Mapping
 from dataclasses import replace
-from typing import NamedTuple
+from typing import NamedTuple, Protocol
 
 from rrdns.config.lists.losses import losses
 from rrdns.config.lists.served import Served
@@ -13,8 +13,7 @@ from rrdns.config.lists.shrinking import why_held_back
 from rrdns.model.domain_changes import Changes
 from rrdns.model.sources import SourceState
 from rrdns.process.threads import in_background
-from rrdns.service.accepted import AcceptedConfiguration
-from rrdns.service.domains import Domains
+from rrdns.service.lists.domain_lists import DomainLists
 from rrdns.service.lists.fetched_lists import FetchedLists
 from rrdns.service.reload.activation import Activation
 from rrdns.service.reload.reloads import Reloads
@@ -24,6 +23,14 @@ lazy from rrdns.features.domain_sources.polling import ListSource
 
 # How long a reload waits for the sources. Other reloads do not wait meanwhile.
 _FETCH_SECONDS = 3.0
+
+
+class _SavedCopy(Protocol):
+    """The methods of `AcceptedConfiguration`, which imports this package."""
+
+    async def saved(self) -> None: ...
+
+    async def save_now(self) -> list[str]: ...
 
 
 class _Start(NamedTuple):
@@ -40,16 +47,18 @@ class OperatorReloads:
     def __init__(
         self,
         reloads: Reloads,
-        domains: Domains,
+        domain_lists: DomainLists,
         fetched: FetchedLists,
         activation: Activation,
-        accepted: AcceptedConfiguration,
+        accepted: _SavedCopy,
+        peers_advice: Callable[[], list[str]],
     ) -> None:
         self._reloads = reloads
-        self._domains = domains
+        self._lists = domain_lists
         self._fetched = fetched
         self._activation = activation
         self._accepted = accepted
+        self._peers_advice = peers_advice
 
     async def reload(self) -> ReloadResult:
         """Load the configuration again; a refused one changes nothing."""
@@ -64,30 +73,30 @@ class OperatorReloads:
         The fetched lists that were held back are accepted after the files. The other lists are
         fetched last, so their new losses are not accepted.
         """
-        start, lists = self._start(), self._fetched
-        shown, accept = lists.shown_fetches(), self._reloads.as_shown()
-        failed, held = [], self._domains.held_back()
+        start, fetched = self._start(), self._fetched
+        shown, accept = fetched.shown_fetches(), self._reloads.as_shown()
+        failed, held = [], {*self._reloads.held_lists, *fetched.held_fetches()}
         if shown and (accept.files or accept.served):
             # Wait before any loss is applied, but not for a source that is being removed.
             staying = shown.keys() & await self._reloads.next_sources()
-            answered = await lists.refetch(staying, start.time)
+            answered = await fetched.refetch(staying, start.time)
             failed = [source for source in answered if not answered[source]]
             if CLIENT_HAS_LEFT.get()():
                 return ReloadResult(["the command was interrupted"], refused=True)
         done = await self._reloads.reload(accept)
         if shown and not done.refused:
             # This waits for a source again only if the reload has changed how it is read.
-            answered = await lists.refetch(shown, start.time, failed)
-            done = await lists.accept_fetches(shown, answered, done)
+            answered = await fetched.refetch(shown, start.time, failed)
+            done = await fetched.accept_fetches(shown, answered, done)
         warnings = [*done.warnings, *await self._accepted.save_now()]
-        advice = self._domains.peers_advice() if done.changes and not done.held_back else []
+        advice = self._peers_advice() if done.changes and not done.held_back else []
         if advice:
-            is_loss = await in_background(_needs_accept, start.served, self._domains.served(), held)
+            is_loss = await in_background(_needs_accept, start.served, self._lists.served(), held)
             warnings += advice if is_loss else []
         return await self._with_fetches(replace(done, warnings=warnings), start, shown)
 
     def _start(self) -> _Start:
-        return _Start(time.monotonic(), self._domains.served(), self._fetched.followed())
+        return _Start(time.monotonic(), self._lists.served(), self._fetched.followed())
 
     async def _with_fetches(
         self, done: ReloadResult, start: _Start, fetched_digests: Container[str] = ()
@@ -101,7 +110,7 @@ class OperatorReloads:
         if done.refused or not due:
             return done
         warnings = await _fetch_again(due.values(), start.time, self._activation.late)
-        found = await self._domains.changes_since(start.served)
+        found = await self._lists.changes_since(start.served)
         # The reload itself has reported the domains of the sources that it added.
         changes = [line for name, line in found.items() if name in due and name in start.followed]
         return replace(

@@ -8,7 +8,6 @@ from support.stages.service import Stage
 from rrdns.config.files.loader import load
 from rrdns.features.table import FEATURES, Feature
 from rrdns.service.component import Component
-from rrdns.service.lists.list_status import list_status
 from rrdns.web.concerns import Concern, Level
 from rrdns.web.exposition import Exposition
 from rrdns.web.feature_status import FeatureMetric, FeatureStatus
@@ -39,7 +38,7 @@ async def test_a_small_server_loads_no_feature(stage: Stage):
         assert service.features.components == ()
         view = service.view()
         assert view.snapshot is service.publisher.table.snapshot
-        assert view.sources == list_status(service.domain_lists, service.fetched_lists).sources
+        assert view.sources == service.domains.status().sources
 
 
 def running_as_written(stage: Stage):

@@ -57,7 +57,7 @@ async def test_a_panel_may_send_a_shared_removal_to_every_server(start):
 
 async def test_a_peer_without_the_entry_confirms_a_shared_removal(start):
     one, _ = (stage.service for stage in await start("a.test", "a.test"))
-    await one.domains.change_here(["a.test"], "default")
+    await one.domains.api.change_here(["a.test"], "default")
     (peer,) = (await one.domains.remove(["a.test"])).peers
     assert peer["confirmed"]
 
@@ -82,7 +82,7 @@ async def test_a_peer_whose_list_has_a_removed_domain_does_not_confirm(pair):
 
 async def test_resend_adds_what_leaves_or_waits_in_a_held_back_list(pair, monkeypatch):
     one, two = pair
-    await one.domains.change_here(["other.test", "waiting.test"], "default")
+    await one.domains.api.change_here(["other.test", "waiting.test"], "default")
     new = content(["waiting.test"])
     monkeypatch.setattr(two.domains, "held_back", lambda: {"configuration": new})
     (added,) = (await sender_of(one).resend())["added"].values()
@@ -162,7 +162,7 @@ async def test_the_reply_names_a_change_that_the_peer_has_skipped(stages, pair, 
     send_to = domain_sender._send_to
 
     async def overtaken(peer, requests):
-        await two.domains.change_here(["a.test"], "default")
+        await two.domains.api.change_here(["a.test"], "default")
         await send_to(peer, requests)
 
     monkeypatch.setattr(domain_sender, "_send_to", overtaken)
@@ -202,7 +202,7 @@ async def test_a_panel_may_send_each_change_to_every_server(pair):
 
 
 async def test_resend_skips_a_domain_that_is_a_hosted_zone_on_the_peer(stages, pair):
-    await pair[0].domains.change_here(["shop.test", "a.test"], "default")
+    await pair[0].domains.api.change_here(["shop.test", "a.test"], "default")
     write_zones(stages[1].path.parent / "zones", ["shop.test"])
     await edit(stages[1], "  - api: true\n", "  - api: true\n  - zone_files: zones/*\n")
     done = await sender_of(pair[0]).resend()
@@ -236,7 +236,7 @@ async def test_a_cancelled_request_does_not_cancel_its_write():
 
     domains = AsyncMock(**{"change_here.side_effect": change_here})
     request = asyncio.create_task(domain_receiver.DomainReceiver(domains).receive(_part("a.test")))
-    await until(lambda: domains.change_here.await_count, "the write")
+    await until(lambda: domains.api.change_here.await_count, "the write")
     request.cancel()
     await until(request.done, "the end of the request")
     assert not disk.cancelled()

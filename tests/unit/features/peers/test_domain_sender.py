@@ -24,8 +24,8 @@ from support.worlds.served import content, names
 from rrdns.features.peers import COMPONENT, domain_receiver, domain_sender, protocol
 from rrdns.model.errors import NotSavedError, RefusedError
 from rrdns.model.names import from_text
-from rrdns.service.domains import Stamp
 from rrdns.service.lists import domain_log
+from rrdns.service.lists.api_list import Stamp
 
 
 async def test_many_names_reach_the_peer(pair, monkeypatch):
@@ -83,7 +83,7 @@ async def test_a_lacking_profile_does_not_fail_a_shared_removal_beside_it(start)
 
 async def test_an_addition_replaces_a_shared_removal_that_is_still_waiting(pair):
     one, two = pair
-    await one.domains.change_here(["customer.test"], "default")
+    await one.domains.api.change_here(["customer.test"], "default")
     await asyncio.gather(
         one.domains.add(["a.test"], None),
         one.domains.remove(["customer.test"]),
@@ -94,8 +94,8 @@ async def test_an_addition_replaces_a_shared_removal_that_is_still_waiting(pair)
 
 async def test_resend_names_what_it_adds_and_changes_nothing_else(pair):
     one, two = pair
-    await one.domains.change_here(["first.test", "both.test", "other.test"], "parked")
-    await two.domains.change_here(["second.test", "both.test"], "default")
+    await one.domains.api.change_here(["first.test", "both.test", "other.test"], "parked")
+    await two.domains.api.change_here(["second.test", "both.test"], "default")
     done = await sender_of(one).resend()
     assert (done["ok"], [*done["added"].values()]) == (True, [["first.test"]])
     assert "that domain is back on the peers" in done["warnings"][-1]
@@ -171,7 +171,7 @@ async def test_a_peer_that_returns_gets_the_last_profile_but_no_removal(stages, 
     await one.domains.add(["new.test"], "parked")
     (warning,) = (await one.domains.remove(["cancelled.test", "brief.test"])).warnings
     assert "repeat a removal" in warning
-    await two.domains.change_here(["brief.test"], "default")
+    await two.domains.api.change_here(["brief.test"], "default")
     network.down.clear()
     await until(lambda: not sender_of(one).tasks, "the missed additions")
     kept = {"cancelled.test": "default", "brief.test": "default"}
@@ -226,7 +226,7 @@ async def test_old_changes_are_forgotten_unless_a_peer_is_behind():
     kept, removed = from_text("a.test"), from_text("b.test")
     stamp = Stamp(0.0, time.monotonic() - domain_sender._REMOVED_SECONDS - 1)
     context = Mock(**{"domains.served.return_value.lists": {"api": content(["a.test"])}})
-    context.domains.stamps = stamps = {kept: stamp, removed: stamp}
+    context.domains.api.stamps = stamps = {kept: stamp, removed: stamp}
     changes = domain_sender.DomainSender(context, Mock(), Mock())
     changes.tasks.start(changes.forget_changes())
     for missed, wanted in ({"peer": {}}, {kept, removed}), ({}, {kept}):
@@ -245,7 +245,7 @@ async def test_a_change_that_is_made_while_old_ones_are_forgotten_is_remembered(
     monkeypatch.setattr(domain_sender, "_REMOVED_SECONDS", 0.01)
     first, *_, last = all_names = [from_text(f"{letter}.test") for letter in "abc"]
     context = Mock(**{"domains.served.return_value.lists": {}})
-    context.domains.stamps = stamps = dict.fromkeys(all_names, Stamp(0.0, time.monotonic() - 1))
+    context.domains.api.stamps = stamps = dict.fromkeys(all_names, Stamp(0.0, time.monotonic() - 1))
     changes = domain_sender.DomainSender(context, Mock(), Mock())
     changes.tasks.start(changes.forget_changes())
     while first in stamps:
@@ -259,7 +259,7 @@ async def test_a_change_that_is_made_while_old_ones_are_forgotten_is_remembered(
 async def test_peers_without_a_secret_keep_no_stamps(stages, pair):
     await edit(stages[0], SECRET, "")
     await pair[0].domains.add(["a.test"], None)
-    assert not pair[0].domains.stamps
+    assert not pair[0].domains.api.stamps
 
 
 async def test_a_peer_that_leaves_the_configuration_is_no_longer_probed(stages, network):
@@ -299,7 +299,9 @@ async def test_a_lacking_profile_delays_only_its_names(stages, pair, network, ca
     network.down.add(stages[1].port)
     await one.domains.add(["a.test"], "parked")
     await one.domains.add(["b.test"], "default")
-    monkeypatch.setattr(two.domains, "change_here", spy := AsyncMock(wraps=two.domains.change_here))
+    monkeypatch.setattr(
+        two.domains.api, "change_here", spy := AsyncMock(wraps=two.domains.api.change_here)
+    )
     network.down.clear()
     await until(lambda: spy.await_count > 10, "several probes")
     assert [call.args[0] for call in spy.await_args_list if call.args[0]] == [["b.test"]]
@@ -335,7 +337,7 @@ async def test_no_drain_or_query_waits_behind_a_large_change(stages, pair, netwo
     monkeypatch.setattr(protocol, "_CHANGE_SECONDS", 3600)
     async with two.domain_lists.changing:
         change = asyncio.create_task(one.domains.add(names(100), None))
-        await until(lambda: two.domains._waiting, "the change at the peer")
+        await until(lambda: two.domains.api._waiting, "the change at the peer")
         body = b'{"action": "drain", "node": "server1"}'
         drain = asyncio.create_task(one.features.get(COMPONENT).drains.run(body))
         await until(drain.done, "the drain")
@@ -348,7 +350,7 @@ async def test_no_drain_or_query_waits_behind_a_large_change(stages, pair, netwo
 
 async def test_a_peers_warnings_about_an_addition_reach_the_sender(stages, pair, monkeypatch):
     one, two = pair
-    await two.domains.change_here(["a.test"], "parked")
+    await two.domains.api.change_here(["a.test"], "parked")
     monkeypatch.setattr(two.domain_lists.kept_lists, "keep_changes", Mock(return_value=False))
     changed, unsaved = (await one.domains.add(["a.test"], "default")).warnings
     peer = address_of(stages[1])

@@ -58,7 +58,7 @@ def change(stage, fill, caplog, monkeypatch):
                     fill(profile, [*names(3, "main"), *listed])
                     await service.reload()
                 else:
-                    await service.domains.change_here(listed, profile)
+                    await service.domains.api.change_here(listed, profile)
                 await until(lambda: log._last.config is service.publisher.config, "the comparison")
         return _lines(caplog)
 
