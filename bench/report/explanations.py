@@ -17,10 +17,8 @@ EXPLANATIONS: Mapping[str, str] = {
     "failover.gdnsd, 2 s": _EQUAL_SETTINGS,
     "failover.PowerDNS, 1 s": _EQUAL_SETTINGS,
     "fleet.during": (
-        "rrdns runs extra checks to confirm the failures and to compare the nodes. In three "
-        "separate rounds, the kernel counted 189 to 201 connections a second during the failover, "
-        "against about 143 before it. The health check process used nine tenths of the CPU time "
-        "in both phases, and a profile with py-spy showed no single hot spot."
+        "During a failover, rrdns runs extra checks to confirm the failures and to compare the "
+        "nodes."
     ),
     "mix.rrdns/gdnsd": (
         "Nearly all CPU time per UDP query is spent in the kernel's socket code, which every "

@@ -16,6 +16,7 @@ from bench.report.goals import Outcome, Verdict, outcomes
 from bench.report.summary import summary
 from bench.report.tables import Headline, Section, display, markdown_table
 from bench.servers.world import Server
+from rrdns import __version__
 
 CHARTED = {
     "mix": "UDP at full load",
@@ -35,6 +36,7 @@ class Report:
 
     date: str
     machine: str
+    version: str
     revision: str | None
     versions: dict[str, str]
     load_average: float
@@ -63,6 +65,7 @@ class Report:
         return Report(
             date=time.strftime("%Y-%m-%d"),
             machine=f"{machine()}, {memory} of memory",
+            version=__version__,
             revision=revision(),
             versions=versions(servers),
             load_average=load_average,
@@ -146,7 +149,7 @@ def markdown(report: Report, *, charted: bool) -> list[str]:
 def _conditions(report: Report, by_verdict: dict[Verdict, list[Outcome]]) -> list[str]:
     others = ", ".join(f"{display(name)} {version}" for name, version in report.versions.items())
     items = [
-        f"Measured by `make bench` on {report.date}: rrdns at commit"
+        f"Measured by `make bench` on {report.date}: rrdns {report.version} at commit"
         f" {report.revision or 'unknown'}; {others or 'no other servers'}.",
         f"{report.machine}; load average {report.load_average:.1f} at the start.",
         f"Unless a section says otherwise, a figure is the median of {report.rounds} rounds of"
@@ -154,8 +157,6 @@ def _conditions(report: Report, by_verdict: dict[Verdict, list[Outcome]]) -> lis
         " samples. [README.md](README.md#method) describes the method.",
         "`rrdns` uses the native executor (the C extension), `rrdns-python` the Python executor."
         " `echo` only receives and sends packets; a server can appear cheaper through noise.",
-        "Where servers are compared by CPU per query, startup time or memory, the health checks of"
-        " rrdns (`check: none`) and gdnsd are off.",
         *report.remarks,
     ]
     if report.left_out:

@@ -17,7 +17,8 @@ _UDP_LOADS = ("mix", "closed", "fixed")
 _CPU_NOTE = (
     "Under another server's name is the ratio of rrdns's CPU time to that server's, so below 1 "
     "favours rrdns. gdnsd is the closest rival: NSD has no health checks, and PowerDNS runs a Lua "
-    "script for each health-checked answer. The checks of rrdns (`check: none`) and gdnsd are off."
+    "script for each health-checked answer. Wherever servers are compared by CPU per query, "
+    "startup time or memory, the health checks of rrdns (`check: none`) and gdnsd are off."
 )
 
 

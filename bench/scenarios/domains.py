@@ -21,10 +21,7 @@ DOMAINS = 50_000  # with twice as many, the other servers can take four minutes 
 _SUBJECTS = (NATIVE, PYTHON)
 _OURS = (*_SUBJECTS, BASELINE)
 _MEGABYTE = 1e6
-CHECKS_OFF = (
-    "The health checks of rrdns (`check: none`) and gdnsd are off. rrdns needs more memory when it"
-    " checks addresses."
-)
+CHECKS_OFF = "rrdns needs more memory when it checks addresses, as in the rows above."
 
 
 def many_domains(options: Options) -> list[Section]:
@@ -74,7 +71,7 @@ def footprint(
     how = "timed once" if count == 1 else f"the median of {count} starts"
     return [
         f"Startup is {how}, from launch to the first answer. Proportional memory counts a shared"
-        " page once; resident memory counts it for each process. rrdns runs with `check: none`.",
+        " page once; resident memory counts it for each process.",
         "",
         *markdown_table(("server", "startup, s", "proportional memory, MB", "resident, MB"), rows),
     ]

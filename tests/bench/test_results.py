@@ -42,7 +42,8 @@ FILTERS = Section(
 
 def _report(*sections: Section, quick: bool = False) -> Report:
     versions = {"nsd": "4.6.1"}
-    return Report("2026-11-21", "A CPU", "abc", versions, 0.5, ["bind"], 5, 2.0, quick, [*sections])
+    conditions = "2026-11-21", "A CPU", "1.2.3", "abc", versions, 0.5, ["bind"]
+    return Report(*conditions, 5, 2.0, quick, [*sections])
 
 
 def _parts(report: Report) -> dict[str, str]:
@@ -115,7 +116,6 @@ def test_a_floor_is_never_a_goal_met_but_can_be_missed() -> None:
 def test_the_report_says_that_cpu_is_compared_without_health_checks() -> None:
     parts = _parts(_report(MIX))
     assert "`check: none`" in parts["Summary"]
-    assert "`check: none`" in parts["Conditions"]
 
 
 def test_a_missed_goal_shows_its_explanation_or_that_it_has_none() -> None:
@@ -156,7 +156,7 @@ def test_every_udp_load_counts_in_the_comparison_with_gdnsd(
 def test_the_report_states_the_conditions_of_the_run() -> None:
     parts = _parts(_report(MIX))
     for words in (
-        "2026-11-21: rrdns at commit abc; NSD 4.6.1",
+        "2026-11-21: rrdns 1.2.3 at commit abc; NSD 4.6.1",
         "A CPU; load average 0.5",
         "median of 5 rounds of 2 s",
         "not measured: BIND",
