@@ -166,6 +166,13 @@ def test_an_old_python_is_refused_before_anything_changes(require_program, sourc
     assert set(source.rglob("*")) == before
 
 
+@pytest.mark.parametrize("target", ["install", "deb"])
+def test_an_installation_advises_no_python_in_a_home_directory(require_program, source, target):
+    said = make_with(require_program, source, {}, target)
+    assert "for all users (docs/install.md#choose-the-python-interpreter)" in said
+    assert "uv python install" not in said
+
+
 @pytest.mark.parametrize("version", ["3.11.2", None], ids=["old", "uninstalled"])
 def test_a_finished_venv_without_a_supported_python_is_replaced(require_program, source, version):
     (source / ".venv").mkdir()
