@@ -79,6 +79,15 @@ def test_the_lock_and_pyproject_agree(file: str) -> None:
 
 
 @pytest.mark.parametrize("file", FILES)
+def test_each_lower_bound_is_the_pinned_release(file: str) -> None:
+    """No test runs with an older release, so pyproject.toml must not allow one."""
+    pinned = pins(file)
+    for one in asked(file):
+        version = pinned[canonicalize_name(one.name)].version
+        assert f">={version}" in map(str, one.specifier), f"write >={version} instead of {one}"
+
+
+@pytest.mark.parametrize("file", FILES)
 def test_the_files_can_be_installed_together_and_every_pin_has_hashes(file: str) -> None:
     everything = pins(EVERYTHING)
     for name, pin in pins(file).items():
@@ -97,7 +106,7 @@ def test_the_dev_extra_includes_the_other_extras() -> None:
     assert itself.extras == set(extras) - {"dev"}
 
 
-def test_the_lock_is_for_the_oldest_supported_python() -> None:
+def test_the_lock_is_for_the_required_python() -> None:
     assert DOCUMENT["project"]["requires-python"] == f">={PYTHON}"
 
 
