@@ -20,7 +20,7 @@ from rrdns.service.lists.diff import ZONE_FILES
 from rrdns.service.lists.domain_lists import DomainLists
 from rrdns.service.lists.fetched_lists import FetchedLists
 from rrdns.service.publisher import Publisher
-from rrdns.service.reload.activation import Accept
+from rrdns.service.reload.accepting import Accept
 from rrdns.service.reload.reloads import Reloads
 from rrdns.service.subdomains import without_subdomains
 from rrdns.web.feature_status import FeatureStatus
@@ -146,13 +146,13 @@ class Domains:
 
     def held_back(self) -> Lists:
         """Return the new version of each domain file and fetched list that is held back."""
-        return {**self._reloads.held_lists, **self._fetched.held_contents()}
+        return {**self._reloads.shown.held_lists, **self._fetched.held_contents()}
 
     async def accept(self, source: str) -> list[str]:
         """Activate a source's new list that was held back for losing domains; return warnings.
 
-        Raises NoListError if no list of this source is held back, if it has changed much since, or
-        if the reload is refused.
+        Raises NoListError if no list of this source is held back, if the rules of
+        `reload/accepting.py` do not allow it, or if the reload is refused.
         """
         if await self._fetched.accept(source):
             return self._after_accept(self._write_error(source))

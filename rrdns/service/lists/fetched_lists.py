@@ -174,8 +174,7 @@ class FetchedLists(Component):
     async def accept(self, source: str) -> bool:
         """Activate a fetched list that was held back for losing domains; False if none was.
 
-        The list is fetched again first, because its source may have been repaired. Raises
-        NoListError if that fails, or if the list has lost much more than the operator saw.
+        Raises NoListError if the rules of `service/reload/accepting.py` do not allow that.
         """
         if source not in self._held:
             return False

@@ -3,11 +3,10 @@
 from collections.abc import Callable, Mapping
 from contextlib import AsyncExitStack
 from dataclasses import replace
-from typing import NamedTuple
 
 from rrdns.config.files.loader import LoadResult
 from rrdns.config.lists.claims import Lists
-from rrdns.config.lists.losses import losses, refusal
+from rrdns.config.lists.losses import refusal
 from rrdns.config.lists.refusals import LossError
 from rrdns.config.lists.served import Served, decide
 from rrdns.model.domains import DomainMap
@@ -18,6 +17,7 @@ from rrdns.service.component import Component
 from rrdns.service.lists.domain_lists import DomainLists
 from rrdns.service.lists.fetched_lists import FetchedLists
 from rrdns.service.publisher import Publisher
+from rrdns.service.reload.accepting import NO_LOSS, Accept
 from rrdns.service.reload.list_contents import (
     Content,
     NewSources,
@@ -29,26 +29,6 @@ from rrdns.web.routes import CLIENT_HAS_LEFT
 # How long a reload waits for a new source without which it would be refused. A start may include
 # such a reload, and systemd allows it 90 seconds.
 _NEEDED_SECONDS = 60.0
-
-
-class Accept(NamedTuple):
-    """The losses that the operator approves with a reload.
-
-    - `files`: those of these domain files.
-    - `served`: those that all of these refused configurations have.
-    - `fetches`: those of the held-back fetched lists, which are accepted after the reload.
-    - `everything`: any loss.
-    - `resets`: how often shown losses had been forgotten when the command began.
-    """
-
-    files: tuple[str, ...] = ()
-    served: tuple[Served, ...] = ()
-    fetches: bool = False
-    everything: bool = False
-    resets: int | None = None
-
-
-NO_LOSS = Accept()
 
 
 class Activation(Component):
@@ -155,8 +135,6 @@ class Activation(Component):
         if API in self._domain_lists.contents and API in contents:
             partial_lists |= self._publisher.config.unloaded & {API}
         lists: dict[str, DomainMap] = {}
-        # Accepting a file's content does not approve of removing that file from the configuration.
-        accepted = loaded.lists.keys() & accept.files
 
         def make(active: Config) -> Config:
             before = Served(active, self._domain_lists.lists, self._domain_lists.zone_files)
@@ -165,15 +143,12 @@ class Activation(Component):
             for complete in self.completions:
                 config = complete(config)
             after = replace(after, config=config)
-            lost = [] if accept.everything else losses(before, after, accepted)
-            more = (losses(each, after, accepted) for each in accept.served)
-            if lost and (not accept.served or any(more)):
+            if lost := accept.uncovered(before, after, loaded.lists.keys()):
                 lost += (f"{name} could not be fetched: {why}" for name, why in failures.items())
                 raise LossError(refusal(loaded, lost, after))
             lists.update(after.lists)
             return config
 
-        # Nobody has seen what `everything` removes: a script may always accept.
         is_approved = accept != NO_LOSS and not accept.everything
         try:
             with self._domain_lists.approving(is_approved=is_approved):

@@ -68,14 +68,10 @@ class OperatorReloads:
         return await self._with_fetches(done, start)
 
     async def accept(self) -> ReloadResult:
-        """Reload even if that loses all hosts, or too many zones or domains.
-
-        The fetched lists that were held back are accepted after the files. The other lists are
-        fetched last, so their new losses are not accepted.
-        """
+        """Reload, and apply the losses that the rules of `accepting.py` allow."""
         start, fetched = self._start(), self._fetched
         shown, accept = fetched.shown_fetches(), self._reloads.as_shown()
-        failed, held = [], {*self._reloads.held_lists, *fetched.held_fetches()}
+        failed, held = [], {*self._reloads.shown.held_lists, *fetched.held_fetches()}
         if shown and (accept.files or accept.served):
             # Wait before any loss is applied, but not for a source that is being removed.
             staying = shown.keys() & await self._reloads.next_sources()

@@ -12,18 +12,13 @@ from functools import partial
 
 from rrdns.config.changes import changes
 from rrdns.config.features import lost_mta_sts_names
-from rrdns.config.files.loader import LoadResult, Recall, load
+from rrdns.config.files.loader import LoadResult, load
 from rrdns.config.files.reading import Reader, Stamp
 from rrdns.config.files.watch import Watcher
-from rrdns.config.lists.claims import Lists
 from rrdns.config.lists.domain_set import CONFIGURATION
-from rrdns.config.lists.losses import losses
 from rrdns.config.lists.outline import Outline
 from rrdns.config.lists.refusals import LossError, Refusal, accept_advice
-from rrdns.config.lists.served import Served
-from rrdns.config.lists.shrinking import has_lost_more, least_loss
 from rrdns.features.whole_zones.model import KnownFile, LoadCache
-from rrdns.model.domains import NO_DOMAINS
 from rrdns.model.errors import ConfigError, Problem, RrdnsError, Severity
 from rrdns.model.names import Name
 from rrdns.model.settings import Config
@@ -35,7 +30,8 @@ from rrdns.service.component import Component
 from rrdns.service.lists.domain_lists import DomainLists
 from rrdns.service.lists.fetched_lists import FetchedLists
 from rrdns.service.publisher import Publisher
-from rrdns.service.reload.activation import NO_LOSS, Accept, Activation
+from rrdns.service.reload.accepting import NO_LOSS, Accept, ChangedFileError, ShownLosses
+from rrdns.service.reload.activation import Activation
 from rrdns.web.concerns import Concern, Level
 from rrdns.web.feature_status import FeatureStatus
 from rrdns.web.view import ReloadResult, ReloadState
@@ -46,19 +42,12 @@ lazy from rrdns.features.whole_zones.replacing import with_last_good, with_packe
 _log = logging.getLogger("rrdns")
 
 _NOT_AS_SHOWN = "the files were not accepted, because they lose more than was shown before"
-# Each refused configuration holds its domains in memory. Once there are this many, a smaller loss
-# may have gone unrecorded, so the next `reload --accept` only shows the present one.
-_MAX_REFUSED = 3
 
 _LEVELS = {
     Severity.ERROR: logging.ERROR,
     Severity.WARNING: logging.WARNING,
     Severity.INFO: logging.INFO,
 }
-
-
-class _ChangedFileError(Exception):
-    """A domain file that is to be accepted lacks much of the version that was shown."""
 
 
 class Reloads(Component):
@@ -68,7 +57,7 @@ class Reloads(Component):
       those that are neither domain files nor hosted zones.
     - `outline` summarizes the active configuration for the next start.
     - `cache` holds parse results, except zones, for the next reload.
-    - `held_lists` has the new version of each domain file that is held back.
+    - `shown` has the losses of the files that an accept would cover.
     - `broken_zones` has the first error of each broken zone file.
     - `notify_systemd` sends a notification to systemd.
     - `load_features` is awaited with each loaded configuration before it becomes active.
@@ -97,13 +86,7 @@ class Reloads(Component):
             )
         # Set while the last error is a refusal for losses.
         self._refusal = loaded.refusal
-        # The `least_loss` of each held-back file, and what the refused configurations would serve.
-        # A script or the watcher may reload a worse version after the operator has looked.
-        held = self.held_lists = (loaded.refusal or loaded).held_lists
-        self._shown = {name: least_loss(loaded.config.domains, new) for name, new in held.items()}
-        self._refused: tuple[Served, ...] = (loaded.refusal.served,) if loaded.refusal else ()
-        # How often any of these has been forgotten.
-        self._resets = 0
+        self.shown = ShownLosses(loaded, publisher, domain_lists)
         self.files: Mapping[str, Stamp | None] = loaded.files
         self.originals = loaded.originals
         self.outline = Outline.of(loaded.from_files, loaded.texts)
@@ -178,38 +161,32 @@ class Reloads(Component):
     async def reload(self, accept: Accept = NO_LOSS) -> ReloadResult:
         """Reload; a refused configuration changes nothing.
 
-        Accepting applies nothing much worse than the losses that were shown. If the files have lost
-        more since, this is a plain reload, which shows that. So is an interrupted command.
+        If the rules of `accepting.py` do not let `accept` apply, this is a plain reload.
         """
         async with self._in_progress:
             self._notify_systemd(f"RELOADING=1\nMONOTONIC_USEC={time.monotonic_ns() // 1000}")
             before, answered = self._publisher.config, self._publisher.table.snapshot
-            accept, notes = self._still_approved(accept), []
-            is_whole = accept.fetches
+            # Other reloads may have shown a loss while the command waited.
+            accept = self.as_shown() if accept.everything else self.shown.still_approved(accept)
+            notes, is_whole = [], accept.fetches
             try:
                 try:
                     loaded = await self._load(accept)
                 except InterruptedError:
                     accept = NO_LOSS
                     loaded = await self._load(accept)
-                except LossError, _ChangedFileError:
+                except LossError, ChangedFileError:
                     if accept == NO_LOSS:
                         raise
-                    # Repeating the command may accept the new losses, but another command may not.
-                    if is_whole:
-                        self._refused, self._shown = (), {}
-                    for name in accept.files:
-                        self._shown.pop(name, None)
+                    self.shown.forget(accept)
                     accept, notes = NO_LOSS, [_NOT_AS_SHOWN]
-                    self._resets += 1
                     loaded = await self._load(accept)
             except LossError as error:
                 refusal, held = error.refusal, self._fetched.held_fetches()
                 if notes and is_whole:
                     # The refusal names these lists too, so one repetition must accept them all.
                     await self._fetched.note_fetches_shown()
-                await self._note_shown(refusal.held_lists)
-                await self._note_refused(refusal.served)
+                await self.shown.note_refusal(refusal)
                 refused = self._refuse(refusal.text(held), refusal)
                 return replace(refused, errors=[*notes, *refused.errors])
             except RrdnsError as error:
@@ -221,10 +198,8 @@ class Reloads(Component):
                 self._notify_systemd("READY=1")
             errors = _errors(loaded)
             self._state = _taken_over(errors, time.time(), self._state.last_success_at)
-            if self._refused:
-                self._resets += 1
-            self._refusal, self._refused = None, ()
-            await self._note_shown(loaded.held_lists)
+            self._refusal = None
+            await self.shown.note_activated(loaded)
             lines = await self._log_changes(before, answered)
             lost = lost_mta_sts_names(before, self._publisher.config)
             if accept.everything or accept.fetches:
@@ -243,44 +218,17 @@ class Reloads(Component):
                 + lost,
             )
 
-    async def _note_shown(self, held: Lists) -> None:
-        served = self._publisher.config.domains
-        shown = {
-            name: await in_background(least_loss, served, new, self._shown.get(name, NO_DOMAINS))
-            for name, new in held.items()
-        }
-        if self._shown.keys() - shown.keys():
-            self._resets += 1
-        self._shown, self.held_lists = shown, held
-
-    async def _note_refused(self, served: Served) -> None:
-        # To save memory, omit this version if an earlier one has about all of its domains.
-        is_new = (losses(served, each) for each in self._refused)
-        if len(self._refused) < _MAX_REFUSED and await in_background(all, is_new):
-            self._refused += (served,)
-
     def as_shown(self) -> Accept:
-        """Return the losses that were shown; with none, `reload --accept` means any loss."""
-        lists, refused = self._domain_lists, self._refused
+        """Return what `reload --accept` would approve now."""
         if (
-            refused
+            self.shown.has_refusal
             or self._empty_files - self._accepted_empty_files
-            or lists.held_files
+            or self._domain_lists.held_files
             or self._fetched.held_fetches()
             or self.is_catalog_held()
         ):
-            served = refused if len(refused) < _MAX_REFUSED else ()
-            return Accept((*self._shown,), served, fetches=True, resets=self._resets)
+            return self.shown.accept_all()
         return Accept(everything=True)
-
-    def _still_approved(self, accept: Accept) -> Accept:
-        """Return what is left of `accept` after the reloads that ran while its command waited."""
-        if accept.everything:
-            return self.as_shown()
-        if accept.resets in (None, self._resets):
-            return accept
-        # What is shown now may be a larger loss, which the operator has not seen.
-        return accept._replace(files=(), served=())
 
     async def next_sources(self) -> set[str]:
         """Return the digests of the sources that a reload would keep or add; none if it fails."""
@@ -291,24 +239,11 @@ class Reloads(Component):
                 return {source.digest for source in loaded.config.sources.others}
         return set()
 
-    def _recall(self, accept: Accept) -> Recall:
-        # An accepted file is compared with the version that was held back: it may have lost more
-        # domains since the operator saw it. An unreadable file has shown no loss at all.
-        shown = {name: each for name, each in self._shown.items() if name in accept.files}
-        last = {**self._domain_lists.lists, **shown}
-        return lambda _, name: None if accept.everything else last.get(name)
-
     async def _load(self, accept: Accept) -> LoadResult:
-        path, recall = self._publisher.config.path, self._recall(accept)
+        path, recall = self._publisher.config.path, self.shown.recall(accept)
         cache = self._cache_with_zones()
         loaded = await in_background(partial(load, path, tolerant=True, recall=recall, cache=cache))
-        if any(name in loaded.held_back for name in accept.files):
-            raise _ChangedFileError
-        for name in self._shown.keys() & loaded.lists.keys() & set(accept.files):
-            own = self._domain_lists.lists.get(name, NO_DOMAINS)
-            versions = own, self._shown[name], loaded.lists[name]
-            if await in_background(has_lost_more, *versions, loaded.config.sources.max_shrink):
-                raise _ChangedFileError
+        await self.shown.check_files(accept, loaded)
         if loaded.unsigned:
             raise ConfigError(loaded.problems)
         await self._load_features(loaded.config)

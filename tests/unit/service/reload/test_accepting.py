@@ -464,7 +464,7 @@ async def test_an_earlier_refusal_for_a_larger_loss_does_not_count_as_shown(site
         for last in [], lines[-1:], [], []:
             site.stage.path.write_text("".join(lines[:-2] + last))
             assert (await site.service.reload()).refused
-        assert len(site.service.reloads._refused) == 2
+        assert len(site.service.reloads.shown._refused) == 2
         assert "not accepted" in await site.accept("reload --accept", None)
         assert site.served() == {*ALL, *WRONG}
         assert await site.accept("reload --accept", None) == ""
@@ -511,7 +511,7 @@ async def test_many_refusals_are_not_kept_and_approve_no_loss(site):
         for names in *versions, ALL[:60], common:
             site.stage.path.write_text(f"{cut}  - names: {names}\n")
             assert (await site.service.reload()).refused
-        assert len(site.service.reloads._refused) == 3
+        assert len(site.service.reloads.shown._refused) == 3
         assert "not accepted" in await site.accept("reload --accept", None)
         assert await site.accept("reload --accept", None) == ""
         assert site.served() == set(common)
