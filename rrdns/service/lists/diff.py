@@ -44,7 +44,7 @@ class Names:
 
 
 @dataclass(slots=True)
-class Update:
+class Diff:
     """The domains that one source has added, removed, or given another profile.
 
     `profiles` has the new profile of each name in `reassigned.first`.
@@ -61,7 +61,7 @@ class Update:
         if len(self.profiles) < MAX_NAMES:
             self.profiles.append(profile)
 
-    def extend(self, more: Update) -> None:
+    def extend(self, more: Diff) -> None:
         """Count the changes of `more` too."""
         self.added.extend(more.added)
         self.removed.extend(more.removed)
@@ -81,13 +81,13 @@ class Update:
         )
 
 
-def updates(old: Served, new: Served) -> dict[str, Update]:
+def diff(old: Served, new: Served) -> dict[str, Diff]:
     """Compare what is served, at a cost that depends on the number of changes.
 
     A name is served if it is a listed domain or a zone. So one that only moves to another source
     is not reported.
     """
-    found: defaultdict[str, Update] = defaultdict(Update)
+    found: defaultdict[str, Diff] = defaultdict(Diff)
     before, after = old.config, new.config
     apexes = set(other_names(before.zones, after.zones))
     _note_profiles(found, changed_zones(before.zones, after.zones), old, new)
@@ -113,9 +113,7 @@ def updates(old: Served, new: Served) -> dict[str, Update]:
     return dict(found)
 
 
-def _note_first_list(
-    found: defaultdict[str, Update], source: str, old: Served, new: Served
-) -> None:
+def _note_first_list(found: defaultdict[str, Diff], source: str, old: Served, new: Served) -> None:
     """Count the domains that a list's first content changes, without a lookup for each."""
     had, has, zones = old.config.domains, new.config.domains, new.config.zones
     listed = new.lists[source]
@@ -131,7 +129,7 @@ def _note_first_list(
 
 
 def _note_profiles(
-    found: defaultdict[str, Update], names: Iterable[Name], old: Served, new: Served
+    found: defaultdict[str, Diff], names: Iterable[Name], old: Served, new: Served
 ) -> None:
     """Count those of `names` that stay served, but with another profile."""
     for name in names:
@@ -163,7 +161,7 @@ def removed_names(old: Served, new: Served) -> dict[str, list[Name]]:
 
 
 def is_small_change(old: Served, new: Served) -> bool:
-    """Return whether `updates` has so little to do that starting a thread would cost more."""
+    """Return whether `diff` has so little to do that starting a thread would cost more."""
     before, after = old.config, new.config
     return (
         have_same_blocks(before.domains, after.domains)

@@ -22,10 +22,10 @@ from rrdns.service.component import Component
 from rrdns.service.lists.diff import (
     MAX_NAMES,
     ZONE_FILES,
-    Update,
+    Diff,
+    diff,
     is_small_change,
     profile_name,
-    updates,
 )
 from rrdns.service.publisher import Publisher
 from rrdns.store.accepted import AcceptedFile
@@ -76,14 +76,14 @@ class LastRun(NamedTuple):
         apexes = [apex for apex in outline.apexes if apex not in config.zones]
         return cls(texts, lists or {}, apexes, ZONE_FILES if loaded.zone_files else CONFIGURATION)
 
-    def removals(self, now: Served) -> dict[str, Update]:
+    def removals(self, now: Served) -> dict[str, Diff]:
         """Return the domains that are no longer served, by their source."""
-        found: dict[str, Update] = {}
+        found: dict[str, Diff] = {}
         seen: set[Name] = set()
         for source, name in self._names():
             if name not in now.config.domains and name not in now.config.zones and name not in seen:
                 seen.add(name)
-                found.setdefault(source, Update()).removed.note(name)
+                found.setdefault(source, Diff()).removed.note(name)
         return found
 
     def _names(self) -> Iterator[tuple[str, Name]]:
@@ -113,7 +113,7 @@ class DomainLog(Component):
         self._last_run = last_run
         self._last: Served | None = None
         self._published = asyncio.Event()
-        self._unlogged: dict[str, Update] = {}
+        self._unlogged: dict[str, Diff] = {}
         self._pause: asyncio.TimerHandle | None = None
 
     async def start(self, stack: AsyncExitStack) -> None:
@@ -144,7 +144,7 @@ class DomainLog(Component):
         last, now = self._last, self._served()
         if last is not None and last.config is not now.config:
             is_small = is_small_change(last, now)
-            found = updates(last, now) if is_small else await in_background(updates, last, now)
+            found = diff(last, now) if is_small else await in_background(diff, last, now)
             # A list's first load is no news about any one of its domains.
             first_loads = last.config.unloaded | (now.lists.keys() - {*last.lists, CONFIGURATION})
             for source in first_loads & found.keys():
@@ -152,12 +152,12 @@ class DomainLog(Component):
             self._last = now
             self._note(found)
 
-    def _note(self, found: Mapping[str, Update]) -> None:
-        for source, update in found.items():
-            self._unlogged.setdefault(source, Update()).extend(update)
+    def _note(self, found: Mapping[str, Diff]) -> None:
+        for source, each in found.items():
+            self._unlogged.setdefault(source, Diff()).extend(each)
         if self._pause is None:
             self._write_and_pause()
-        elif any(update.removed.count for source, update in found.items() if source != API):
+        elif any(each.removed.count for source, each in found.items() if source != API):
             # The list's former copy is gone, so after a crash nothing would name these domains.
             self._write()
 
@@ -171,34 +171,34 @@ class DomainLog(Component):
         config = self._publisher.config
         # The last line that names a domain must say whether it is served, also if it has moved to
         # another source. So its removal comes before all additions if it is back, else after them.
-        back = {*update.removed.first for update in unlogged.values()}
-        back &= {*update.added.first for update in unlogged.values()}
+        back = {*each.removed.first for each in unlogged.values()}
+        back &= {*each.added.first for each in unlogged.values()}
         back = {name for name in back if name in config.domains or name in config.zones}
-        for source, update in unlogged.items():
-            if update.added.count or update.removed.count:
-                _log.info(_UPDATED, source, update.added.count, update.removed.count)
-            _log_names(_REMOVED, [source], back.intersection(update.removed.first), 0)
-        for source, update in unlogged.items():
-            added = update.added
+        for source, each in unlogged.items():
+            if each.added.count or each.removed.count:
+                _log.info(_UPDATED, source, each.added.count, each.removed.count)
+            _log_names(_REMOVED, [source], back.intersection(each.removed.first), 0)
+        for source, each in unlogged.items():
+            added = each.added
             _log_names(_ADDED, [source], added.first, added.count - len(added.first))
-            _log_profiles(source, update, config)
-        for source, update in unlogged.items():
-            removed = update.removed
+            _log_profiles(source, each, config)
+        for source, each in unlogged.items():
+            removed = each.removed
             gone = (name for name in removed.first if name not in back)
             _log_names(_REMOVED, [source], gone, removed.count - len(removed.first))
 
 
-def _log_profiles(source: str, update: Update, config: Config) -> None:
+def _log_profiles(source: str, each: Diff, config: Config) -> None:
     """Name the domains that got another profile; a domain's last line has its present one."""
     passing, present = defaultdict[str, list[Name]](list), defaultdict[str, list[Name]](list)
-    for name, profile in zip(update.reassigned.first, update.profiles, strict=True):
+    for name, profile in zip(each.reassigned.first, each.profiles, strict=True):
         now = profile_name(config, name)
         if profile != now:
             passing[profile].append(name)
         if now is not None:
             present[now].append(name)
     groups = [*sorted(passing.items()), *sorted(present.items())]
-    more = update.reassigned.count - len(update.profiles)
+    more = each.reassigned.count - len(each.profiles)
     for number, (profile, names) in enumerate(groups, 1):
         _log_names(_REASSIGNED, [source, profile], names, more if number == len(groups) else 0)
 

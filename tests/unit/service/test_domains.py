@@ -1,4 +1,4 @@
-"""Tests that refused requests to add or remove domains explain what to do instead."""
+"""Tests the queries about domains, and that a refused request explains what to do instead."""
 
 import asyncio
 from dataclasses import replace

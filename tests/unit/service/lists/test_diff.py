@@ -7,7 +7,7 @@ from support.worlds.served import PROFILE, content, loaded, names, write_zones
 
 from rrdns.config.lists.served import Served, decide, with_list
 from rrdns.service.lists import diff as module
-from rrdns.service.lists.diff import Names, is_small_change, updates
+from rrdns.service.lists.diff import Names, diff, is_small_change
 from rrdns.service.subdomains import with_subdomains
 
 URL = "https://panel.test/v1"
@@ -41,7 +41,7 @@ def with_profiles(tmp_path):
 
 
 def _texts(old, new):
-    return {source: str(update) for source, update in updates(old, new).items()}
+    return {source: str(each) for source, each in diff(old, new).items()}
 
 
 def test_each_change_has_its_source(served):
@@ -80,7 +80,7 @@ def test_another_profile_is_a_change_of_the_source_that_gives_it(with_profiles, 
     for fetched, source in ("parked", URL), (None, "api"):
         new = with_profiles(name, fetched=fetched, api="parked")
         assert _texts(old, new) == {source: f"1 with another profile ({name})"}
-        assert updates(old, new)[source].profiles == ["parked"]
+        assert diff(old, new)[source].profiles == ["parked"]
     assert _texts(old, with_profiles(name, fetched="default")) == {}
 
 

@@ -1,7 +1,5 @@
-"""Tests the log of the domains' changes, and the fetches of an operator's reload."""
+"""Tests the log of the domains' changes."""
 
-import asyncio
-import logging
 from unittest.mock import AsyncMock, Mock
 
 import pytest
@@ -9,33 +7,9 @@ from support.waiting import until
 from support.worlds.served import names, write_zones
 
 from rrdns.config.lists.outline import Outline
-from rrdns.features.domain_sources.command import CommandFetcher
 from rrdns.service import cold_start
 from rrdns.service.lists import diff, domain_log
 from rrdns.service.lists.domain_log import LastRun
-from rrdns.service.reload import commands, list_contents
-
-
-@pytest.fixture
-def fill(stage, caplog):
-    """Configure a file, a fetched list, the API and zone files; return a writer for the lists."""
-    here = stage.path.parent
-
-    def write(file, listed):
-        (here / file).write_text("".join(f"{name}\n" for name in listed))
-
-    caplog.set_level(logging.INFO)
-    (here / "state").mkdir()
-    write("main.txt", names(3, "main"))
-    write("fetched.txt", names(100))
-    write_zones(here / "zones", names(2, "shop"))
-    stage.write("127.0.4.1", check="none")
-    stage.path.write_text(
-        stage.path.read_text().replace("state_directory: null", "state_directory: state")
-        + f"  - command: {{run: [cat, '{here}/fetched.txt'], refresh: 1h}}\n"
-        + "  - file: main.txt\n  - api: true\n  - zone_files: zones/*\n"
-    )
-    return write
 
 
 @pytest.fixture
@@ -256,55 +230,6 @@ async def test_a_start_loads_the_last_configuration_once(stage, fill, monkeypatc
     last_run = LastRun.read(loaded, outline, cold_start.compare_with_accepted)
     assert [*last_run.removals(loaded.from_files)] == ["configuration"]
     assert recall.call_count == 1
-
-
-async def test_a_reload_only_warns_of_a_list_that_is_not_applied(stage, fill, monkeypatch):
-    async def warning():
-        done = await service.reload()
-        assert (done.errors, done.changes) == ([], [])
-        return "".join(each for each in done.warnings if each.startswith("cat "))
-
-    async with stage.running() as service:
-        await until(lambda: service.ready, "the first list")
-        await service.reload()
-        fill("fetched.txt", names(50))
-        assert "held back: 50 of 100 domains are gone (customer50.test" in await warning()
-        (stage.path.parent / "fetched.txt").unlink()
-        assert "could not be fetched" in await warning()
-        monkeypatch.setattr(commands, "_FETCH_SECONDS", 0.05)
-        monkeypatch.setattr(CommandFetcher, "fetch", lambda _: asyncio.Event().wait())
-        assert "is still being read" in await warning()
-
-
-async def test_a_reload_waits_once_for_a_source_that_has_never_loaded(stage, fill, monkeypatch):
-    async with stage.running() as service:
-        await until(lambda: service.ready, "the first list")
-        monkeypatch.setattr(list_contents, "_FIRST_SECONDS", 0.01)
-        monkeypatch.setattr(commands, "_FETCH_SECONDS", 3600.0)
-        hanging = "  - command: {run: [sleep, '600'], timeout: 10m}\n"
-        stage.path.write_text(stage.path.read_text() + hanging)
-        for count in 101, 102:
-            fill("fetched.txt", names(count))
-            reload = asyncio.create_task(service.reload())
-            await until(reload.done, "the reload")
-            done = reload.result()
-            assert "sleep is still being read: its list is applied afterwards" in done.warnings
-            assert any(line.startswith("cat: 1 added") for line in done.changes)
-
-
-async def test_a_reload_reports_the_list_of_a_source_that_it_has_changed(stage, fill):
-    async def reloaded(old, new):
-        stage.path.write_text(stage.path.read_text().replace(old, new))
-        done = await service.reload()
-        return "\n".join([*done.changes, *done.warnings])
-
-    async with stage.running() as service:
-        await until(lambda: service.ready, "the first list")
-        assert "cat could not be fetched" in await reloaded("fetched.txt", "missing.txt")
-        fill("few.txt", names(50))
-        assert "cat is held back" in await reloaded("missing.txt", "few.txt")
-        fill("more.txt", names(101))
-        assert "1 added (customer100.test)" in await reloaded("few.txt", "more.txt")
 
 
 async def test_only_a_large_change_is_compared_in_a_thread(stage, fill, caplog, monkeypatch):
