@@ -19,6 +19,7 @@ from rrdns.features.alerts.model import ALERTS
 from rrdns.features.audit.model import AUDIT
 from rrdns.features.cluster.model import CLUSTER
 from rrdns.features.delegation.model import MONITOR
+from rrdns.features.dnssec.model import SIGNED_ZONES_FILE
 from rrdns.features.mta_sts.model import POLICIES
 from rrdns.features.peers.model import PEERS
 from rrdns.model.settings import Config
@@ -72,7 +73,7 @@ def _has_tlsa(config: Config) -> bool:
 # Components start in this order, so a feature comes after the features that it uses.
 FEATURES = (
     Feature("dnssec", "dnssec", lambda config: bool(config.signed), entry="component",
-            starts_early=True, state_file="dnssec.json", has_routes=True, has_metrics=True),
+            starts_early=True, state_file=SIGNED_ZONES_FILE, has_routes=True, has_metrics=True),
     Feature("zones.*.hosts.*.tlsa", "dane", _has_tlsa,
             starts_early=True, state_file="tlsa.json", has_metrics=True),
     Feature("cluster", "cluster", lambda config: CLUSTER.of(config) is not None,

@@ -1,5 +1,6 @@
 """The sources of domain lists, and their current state."""
 
+import shlex
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field, replace
 
@@ -52,6 +53,12 @@ class SourceState:
     def age_seconds(self, unix_now: float) -> float:
         """Return the seconds since the list was last known to be current."""
         return 0.0 if self.good_at is None else max(0.0, unix_now - self.good_at)
+
+
+def held_back_line(source: str, why: str) -> str:
+    """Say that a source's new list is held back, and how to apply it."""
+    command = shlex.join(["rrdns", "domain", "accept", source])
+    return f"{source} is held back: {why}; to apply it: {command}"
 
 
 def with_unloaded(

@@ -3,6 +3,7 @@
 from pathlib import Path
 
 from rrdns.features.dnssec import signed_zone_list as memory
+from rrdns.features.dnssec.model import SIGNED_ZONES_FILE
 from rrdns.store.files import replace_file
 from rrdns.store.guard import guard
 
@@ -11,7 +12,7 @@ class SignedFile:
     """The file dnssec.json of a state directory."""
 
     def __init__(self, directory: Path) -> None:
-        self.path = directory / memory.FILE_NAME
+        self.path = directory / SIGNED_ZONES_FILE
 
     def load(self) -> memory.Memory:
         """Return the contents of the file.

@@ -1,7 +1,6 @@
 """The steps of `rrdns reload` and `rrdns reload --accept`, which also fetch the domain lists."""
 
 import asyncio
-import shlex
 import time
 from collections.abc import Callable, Collection, Container, Iterator, Mapping
 from dataclasses import replace
@@ -11,7 +10,7 @@ from rrdns.config.lists.losses import losses
 from rrdns.config.lists.served import Served
 from rrdns.config.lists.shrinking import why_held_back
 from rrdns.model.domain_changes import Changes
-from rrdns.model.sources import SourceState
+from rrdns.model.sources import SourceState, held_back_line
 from rrdns.process.threads import in_background
 from rrdns.service.lists.domain_lists import DomainLists
 from rrdns.service.lists.fetched_lists import FetchedLists
@@ -152,5 +151,4 @@ def held_back(sources: Mapping[str, SourceState], reported: Container[str]) -> I
     """Yield a warning for each source that is held back, unless an error has `reported` that."""
     for name, state in sources.items():
         if state.held_back and name not in reported:
-            command = shlex.join(["rrdns", "domain", "accept", name])
-            yield f"{name} is held back: {state.held_back}; to apply it: {command}"
+            yield held_back_line(name, state.held_back)
