@@ -1,10 +1,13 @@
 """Tests the output and the exit codes of `rrdns check-config`."""
 
+import asyncio
 from pathlib import Path
 
 import pytest
+from click.testing import CliRunner
 from support.stages.verbs import Rrdns
 
+from rrdns.cli import cli
 from rrdns.store.lists import ListFiles
 
 CAT = "command: {run: [cat, EXPORT]}"
@@ -214,3 +217,24 @@ delegated: {{nameservers: [ns1.example.com, ns2.example.com], hosts: [a.test, b.
 """)
     result = rrdns("check-config", "--strict")
     assert (result.exit_code, words in result.stderr) == (1 if words else 0, True), result.stderr
+
+
+async def test_a_failed_fetch_is_not_advised_to_fetch(stage):
+    here = stage.path.parent
+    (here / "state").mkdir()
+    (here / "old.txt").write_bytes(b"".join(THOUSAND))
+    stage.write("127.0.4.1", check="none")
+    text = stage.path.read_text().replace("state_directory: null", "state_directory: state")
+    stage.path.write_text(f"{text}  - file: old.txt\n")
+    async with stage.running():
+        pass
+    stage.path.write_text(f"{text}  - command: {{run: ['false']}}\n")
+
+    async def errors(*options):
+        arguments = ["check-config", "-c", str(stage.path), *options]
+        return (await asyncio.to_thread(CliRunner().invoke, cli, arguments)).stderr
+
+    assert "or it is refused: test them with --fetch\n" in await errors()
+    failed = await errors("--fetch")
+    assert "a reload must fetch the changed lists, or it is refused\n" in failed
+    assert "false: it exited with status 1" in failed
