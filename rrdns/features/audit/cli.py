@@ -14,12 +14,18 @@ import click
 lazy from rich.console import Console
 lazy from rich.progress import Progress
 
-from rrdns.cli.options import EXIT_INTERRUPTED, CustomerName, config_option, print_error
+from rrdns.cli.options import (
+    EXIT_INTERRUPTED,
+    CustomerName,
+    config_option,
+    print_error,
+    print_problems,
+)
 from rrdns.cli.terminal import for_colours
 from rrdns.config.document import Scalar
 from rrdns.config.files.loader import load
 from rrdns.config.scalars import resolver as read_resolver
-from rrdns.features.audit.cli_domains import accepted, expected_by_domain, print_problems
+from rrdns.features.audit.cli_domains import accepted, expected_by_domain
 from rrdns.features.audit.expected import Expected
 from rrdns.features.audit.model import AUDIT
 from rrdns.features.audit.report import Document, allowed, entry, summary, worst_first
