@@ -153,11 +153,11 @@ class DomainLog(Component):
             self._note(found)
 
     def _note(self, found: Mapping[str, Diff]) -> None:
-        for source, each in found.items():
-            self._unlogged.setdefault(source, Diff()).extend(each)
+        for source, change in found.items():
+            self._unlogged.setdefault(source, Diff()).extend(change)
         if self._pause is None:
             self._write_and_pause()
-        elif any(each.removed.count for source, each in found.items() if source != API):
+        elif any(change.removed.count for source, change in found.items() if source != API):
             # The list's former copy is gone, so after a crash nothing would name these domains.
             self._write()
 
@@ -171,34 +171,34 @@ class DomainLog(Component):
         config = self._publisher.config
         # The last line that names a domain must say whether it is served, also if it has moved to
         # another source. So its removal comes before all additions if it is back, else after them.
-        back = {*each.removed.first for each in unlogged.values()}
-        back &= {*each.added.first for each in unlogged.values()}
+        back = {*change.removed.first for change in unlogged.values()}
+        back &= {*change.added.first for change in unlogged.values()}
         back = {name for name in back if name in config.domains or name in config.zones}
-        for source, each in unlogged.items():
-            if each.added.count or each.removed.count:
-                _log.info(_UPDATED, source, each.added.count, each.removed.count)
-            _log_names(_REMOVED, [source], back.intersection(each.removed.first), 0)
-        for source, each in unlogged.items():
-            added = each.added
+        for source, change in unlogged.items():
+            if change.added.count or change.removed.count:
+                _log.info(_UPDATED, source, change.added.count, change.removed.count)
+            _log_names(_REMOVED, [source], back.intersection(change.removed.first), 0)
+        for source, change in unlogged.items():
+            added = change.added
             _log_names(_ADDED, [source], added.first, added.count - len(added.first))
-            _log_profiles(source, each, config)
-        for source, each in unlogged.items():
-            removed = each.removed
+            _log_profiles(source, change, config)
+        for source, change in unlogged.items():
+            removed = change.removed
             gone = (name for name in removed.first if name not in back)
             _log_names(_REMOVED, [source], gone, removed.count - len(removed.first))
 
 
-def _log_profiles(source: str, each: Diff, config: Config) -> None:
+def _log_profiles(source: str, change: Diff, config: Config) -> None:
     """Name the domains that got another profile; a domain's last line has its present one."""
     passing, present = defaultdict[str, list[Name]](list), defaultdict[str, list[Name]](list)
-    for name, profile in zip(each.reassigned.first, each.profiles, strict=True):
+    for name, profile in zip(change.reassigned.first, change.profiles, strict=True):
         now = profile_name(config, name)
         if profile != now:
             passing[profile].append(name)
         if now is not None:
             present[now].append(name)
     groups = [*sorted(passing.items()), *sorted(present.items())]
-    more = each.reassigned.count - len(each.profiles)
+    more = change.reassigned.count - len(change.profiles)
     for number, (profile, names) in enumerate(groups, 1):
         _log_names(_REASSIGNED, [source, profile], names, more if number == len(groups) else 0)
 
