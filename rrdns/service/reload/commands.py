@@ -1,4 +1,4 @@
-"""The steps of `rrdns reload` and `rrdns reload --accept`, which also fetch the domain lists."""
+"""The steps of `rrdns reload`, with or without `--accept`, and of SIGHUP: files, then fetches."""
 
 import asyncio
 import time
