@@ -24,7 +24,7 @@ def test_every_file_of_the_state_directory_is_documented() -> None:
     sources = [
         *(ROOT / "rrdns/store").glob("*.py"),
         *(ROOT / "rrdns/features").glob("*/*store.py"),
-        ROOT / "rrdns/features/dnssec/signed_zone_list.py",
+        ROOT / "rrdns/features/dnssec/model.py",
     ]
     file_names = re.findall(
         r'"([\w-]+\.(?:json|log|sqlite|zip))"', "".join(path.read_text() for path in sources)
