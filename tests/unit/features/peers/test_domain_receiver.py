@@ -45,6 +45,15 @@ async def test_a_shared_removal_reaches_only_the_peers_that_keep_serving(start):
     ] * 2
 
 
+async def test_a_peer_keeps_a_removed_domain_whose_zone_file_it_lacks(stages, pair):
+    await pair[0].domains.add(["shop.test"], "default")
+    write_zones(stages[0].path.parent / "zones", ["shop.test"])
+    await edit(stages[0], "  - api: true\n", "  - api: true\n  - zone_files: zones/*\n")
+    (peer,) = (await pair[0].domains.remove(["shop.test"])).peers
+    assert (added_to(pair[0]), added_to(pair[1])) == (set(), {from_text("shop.test")})
+    assert peer["error"].endswith("once another of its lists has shop.test")
+
+
 async def test_a_panel_may_send_a_shared_removal_to_every_server(start):
     pair = [stage.service for stage in await start("a.test, b.test", "a.test, b.test")]
     await pair[0].domains.add(["a.test"], "default")

@@ -84,12 +84,13 @@ async def test_a_lacking_profile_does_not_fail_a_shared_removal_beside_it(start)
 async def test_an_addition_replaces_a_shared_removal_that_is_still_waiting(pair):
     one, two = pair
     await one.domains.api.change_here(["customer.test"], "default")
+    await two.domains.api.change_here(["customer.test"], "parked")
     await asyncio.gather(
         one.domains.add(["a.test"], None),
         one.domains.remove(["customer.test"]),
         one.domains.add(["customer.test"], None),
     )
-    assert added_to(two) == added_to(one)
+    assert profiles_of(two) == profiles_of(one)
 
 
 async def test_resend_names_what_it_adds_and_changes_nothing_else(pair):
@@ -231,9 +232,11 @@ async def test_old_changes_are_forgotten_unless_a_peer_is_behind():
     changes.tasks.start(changes.forget_changes())
     for missed, wanted in ({"peer": {}}, {kept, removed}), ({}, {kept}):
         changes._missed = missed
+        # Let the task begin its pause before the clock jumps.
+        await asyncio.sleep(0)
         await fast_forward(domain_sender._REMOVED_SECONDS + 1)
         assert stamps.keys() == wanted
-        await asyncio.sleep(0.01)
+    await asyncio.sleep(0)
     stamps[kept] = Stamp(0.0, time.monotonic() - domain_sender._CHANGED_SECONDS - 1)
     await fast_forward(domain_sender._REMOVED_SECONDS + 1)
     assert not stamps
@@ -254,6 +257,16 @@ async def test_a_change_that_is_made_while_old_ones_are_forgotten_is_remembered(
     stamps[last] = Stamp(0.0, time.monotonic() + 600)
     await until(lambda: stamps.keys() == {last})
     changes.tasks.cancel()
+
+
+async def test_a_running_server_forgets_a_removal(start, monkeypatch):
+    monkeypatch.setattr(domain_sender, "_REMOVED_SECONDS", 0.01)
+    one, _ = (stage.service for stage in await start("one.test", "two.test"))
+    await one.domains.add(["a.test", "b.test"], None)
+    await one.domains.remove(["b.test"])
+    await until(
+        lambda: one.domains.api.stamps.keys() == {from_text("a.test")}, "the end of a stamp"
+    )
 
 
 async def test_peers_without_a_secret_keep_no_stamps(stages, pair):

@@ -143,3 +143,29 @@ async def test_an_edited_profile_is_reported_on_a_busy_site(world, monkeypatch, 
     domains = DomainMap.of(dict.fromkeys(world.snapshot(20).domains, config.profiles["default"]))
     async with answering(make_snapshot(replace(config, domains=domains), {})) as other:
         assert await outcome(world.monitor(20), other) == ("differs", "same")
+
+
+@pytest.fixture
+def other_profile(world, tmp_path):
+    """The snapshot of a peer with 20 domains, of which `c7.test` has other MX records."""
+    config = load_text(tmp_path, FILTERED.replace("10 mx1", "20 mx1"))
+    profile = replace(config.profiles["default"], name="other")
+    domains = world.snapshot(20).domains.changed({from_text("c7.test"): profile})
+    return make_snapshot(replace(config, domains=domains), {})
+
+
+async def test_another_profile_is_named_although_no_sample_has_it(world, other_profile):
+    async with answering(other_profile) as other:
+        (status,) = await world.monitor(20).compare([other.endpoint])
+    assert [each.name for each in status.differences] == ["c7.test"]
+
+
+async def test_a_difference_of_the_profiles_outlasts_lost_replies(
+    world, other_profile, monkeypatch
+):
+    monitor = world.monitor(20)
+    async with answering(other_profile) as other:
+        await regular_round(monitor, other)
+        lose_replies(monkeypatch, bool)
+        (status,) = await monitor.compare([other.endpoint])
+    assert status.profiles == "differ"
