@@ -185,8 +185,8 @@ async def test_a_silent_or_stalled_server_marks_the_page_until_it_replies(tmp_pa
 async def test_a_first_load_that_stalls_is_marked(tmp_path):
     async with opened(tmp_path) as page:
         page.server.fault = stall
-        await page.run("window.isFirst = true; location.reload()")
-        await until(lambda: page.run("!window.isFirst && !!document.querySelector('.advice')"))
+        await page.tab.navigate(await page.run("location.href"))
+        await until(lambda: page.run("!!document.querySelector('.advice')"))
         await page.wait(14)
         await page.assert_stale()
 

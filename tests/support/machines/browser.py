@@ -50,9 +50,12 @@ class Tab:
         )
         feature = {"name": "prefers-color-scheme", "value": scheme}
         await self._order("Emulation.setEmulatedMedia", features=[feature])
-        # Page.navigate returns once the new page has replaced the old one.
-        await self._order("Page.navigate", url=url)
+        await self.navigate(url)
         await until(lambda: self.run("document.readyState == 'complete'"), f"loading {url}")
+
+    async def navigate(self, url: str) -> None:
+        """Wait until a new page has replaced the old one, because `run` can fail meanwhile."""
+        await self._order("Page.navigate", url=url)
 
     async def use_fake_clock(self) -> None:
         """Give each page that is loaded from now on the `clock` of browser_clock.js."""
@@ -89,6 +92,7 @@ class Tab:
         await self._socket.send_json({"id": self._orders, "method": method, "params": params})
         while (answer := await self._socket.receive_json(timeout=60)).get("id") != self._orders:
             pass
+        assert "error" not in answer, answer
         result: dict[str, Any] = answer["result"]
         return result
 
