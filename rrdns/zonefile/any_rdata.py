@@ -5,12 +5,16 @@ dnspython's exceptions pass through; the caller, `rdata`, turns them into messag
 
 import base64
 import re
+from functools import cache
+from importlib import import_module
 from typing import Final
 
 import dns.name
 import dns.rdata
 import dns.rdataclass
 import dns.rdatatype
+import dns.rdtypes.ANY
+import dns.rdtypes.IN
 
 from rrdns.model.names import Name
 
@@ -61,7 +65,7 @@ def read_any(rrtype: int, text: str, origin: Name) -> bytes:
         text = _STRING.sub(_in_short_strings, text)
     rdata = dns.rdata.from_text(
         dns.rdataclass.IN,
-        dns.rdatatype.RdataType.make(rrtype),
+        _imported(rrtype),
         text,
         base,
         relativize=False,
@@ -72,6 +76,16 @@ def read_any(rrtype: int, text: str, origin: Name) -> bytes:
         data = base64.b64decode(ech[1], validate=True)
         wire = wire.replace(_sized(_STAND_IN), _sized(data))
     return wire
+
+
+@cache
+def _imported(rrtype: int) -> dns.rdatatype.RdataType:
+    """Import a type's module. If dnspython fails to, it takes the type for unknown for good."""
+    kind = dns.rdatatype.RdataType.make(rrtype)
+    for package in dns.rdtypes.ANY, dns.rdtypes.IN:
+        if kind.name in package.__all__:
+            import_module(f"{package.__name__}.{kind.name}")
+    return kind
 
 
 def _sized(data: bytes) -> bytes:
@@ -99,8 +113,6 @@ def _in_short_strings(found: re.Match[str]) -> str:
 
 def any_text(rrtype: int, rdata: bytes) -> str:
     """Return RDATA in presentation format, names absolute."""
-    text = dns.rdata.from_wire(
-        dns.rdataclass.IN, dns.rdatatype.RdataType.make(rrtype), rdata, 0, len(rdata)
-    ).to_text()
+    text = dns.rdata.from_wire(dns.rdataclass.IN, _imported(rrtype), rdata, 0, len(rdata)).to_text()
     # For empty RDATA in RFC 3597's generic form, dnspython writes a trailing space.
     return text.rstrip()

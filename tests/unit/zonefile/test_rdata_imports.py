@@ -25,6 +25,17 @@ for limit in 0, limits[0]:
     except OSError as error:
         print(error.strerror)
 """
+WITHOUT_THE_TYPE = f"""
+import sys
+from rrdns.zonefile.reader import read_zone
+sys.modules["dns.rdtypes.ANY.CAA"] = None
+for _ in range(2):
+    try:
+        print(len(read_zone('@ 60 CAA {CAA}', "file", {ORIGIN!r}).rrsets))
+    except ImportError as error:
+        print(error.name)
+        del sys.modules[error.name]
+"""
 
 
 @pytest.mark.parametrize("error", [ImportError("dns"), OSError(errno.EMFILE, "too many files")])
@@ -55,3 +66,8 @@ def test_it_is_raised_in_the_attempt_without_a_comment_too(monkeypatch) -> None:
 def test_the_record_is_read_once_files_can_be_opened_again() -> None:
     output = subprocess.check_output([sys.executable, "-c", WITHOUT_DESCRIPTORS], text=True)
     assert output.splitlines() == ["Too many open files", "1"]
+
+
+def test_the_record_is_read_once_the_module_of_its_type_is_back() -> None:
+    output = subprocess.check_output([sys.executable, "-c", WITHOUT_THE_TYPE], text=True)
+    assert output.splitlines() == ["dns.rdtypes.ANY.CAA", "1"]
