@@ -77,10 +77,7 @@ class ZoneFiles:
         at = listing(listed) if is_pattern else self._reader.stamps([full_pattern])[0]
         self.stamps[str(Path(full_pattern).absolute())] = at
         if glob.has_magic(str(Path(full_pattern).parent)):
-            # The search skips a closed subdirectory, such as lost+found, but its zones must stay.
-            for file in sorted(fnmatch.filter(self._known().difference(files), full_pattern)):
-                if Path(file).match(full_pattern) and not is_missing(Path(file)):
-                    files.append(file)
+            files += self._out_of_reach(full_pattern, files)
         cached = {file: self._cache.files[file] for file in files if file in self._cache.files}
         paths = [path for each in cached.values() for path, _ in each.stamps]
         now = dict(zip(paths, self._reader.stamps(paths), strict=True))
@@ -109,6 +106,13 @@ class ZoneFiles:
     def _known(self) -> set[str]:
         """Return the files of the last load; the cache lacks those that were broken."""
         return {*self._cache.files, *self.earlier.apexes}
+
+    def _out_of_reach(self, pattern: str, found: Iterable[str]) -> list[str]:
+        """Return the known files in closed subdirectories. A search skips those, as lost+found."""
+        prefix = "" if pattern.startswith("/") else self._here
+        known = self._known() | {path.removeprefix(prefix) for path in self._cache.accepted_paths()}
+        unseen = map(Path, sorted(fnmatch.filter(known.difference(found), pattern)))
+        return [str(path) for path in unseen if path.match(pattern) and not is_missing(path)]
 
     def cache(self, resolved: ResolveResult) -> LoadCache:
         """Return the cache for the next load."""

@@ -115,13 +115,15 @@ class LoadCache:
     """The cache that lets a load read only the zone files that changed.
 
     `kept` holds the entries of `files` that the start found in the state directory. `sha256_with`
-    turns a digest of all zone files into that of the whole configuration.
+    turns a digest of all zone files into that of the whole configuration. At a start,
+    `accepted_paths` returns the absolute paths of all files of the last accepted configuration.
     """
 
     files: Mapping[str, KnownFile] = field(default_factory=dict)
     earlier: PreviousLoad = field(default_factory=PreviousLoad)
     kept: Mapping[str, KnownFile] = field(default_factory=dict)
     sha256_with: Callable[[bytes], str] = field(default=lambda _: "", compare=False)
+    accepted_paths: Callable[[], list[str]] = field(default=list, compare=False)
 
 
 @dataclass(frozen=True, slots=True)

@@ -87,3 +87,28 @@ async def test_an_emptied_file_with_another_name_keeps_its_listed_zone(stage: St
         assert b"\xc0\0\2\1" in await stage.ask("www.shop.test.", "A")
     zones = packed_zones(load_or_recall(str(stage.path)).config.zones)
     assert b"\xc0\0\2\1" in zones[from_text("shop.test.")]
+
+
+async def test_a_zone_in_an_unreachable_subdirectory_survives_a_restart(stage: Stage) -> None:
+    directory = stage.path.parent
+    state, shop = directory / "state", directory / "zones/shop"
+    for each in state, shop, directory / "zones/other":
+        each.mkdir(parents=True)
+    soa = "@ 60 IN SOA ns.panel.test. root.panel.test. 7 7200 900 1209600 300\n"
+    (shop / "shop.test.zone").write_text(f"{soa}www 60 A 192.0.2.1\n")
+    (directory / "zones/other/other.test.zone").write_text(soa)
+    stage.write("127.0.4.1", check="none")
+    text = stage.path.read_text().replace("state_directory: null", f"state_directory: {state}")
+    stage.path.write_text(text + '  - {zone_files: "zones/*/*.zone"}\n')
+    async with stage.running(state_directory=str(state)):
+        await until((state / "accepted.zip").exists, "the configuration to be kept")
+    # The cache of zones loses a file when a reload finds it broken.
+    (state / "zone-files.sqlite").unlink(missing_ok=True)
+    shop.rename(directory / "away")
+    # Unlike a closed directory, a loop stops root too.
+    shop.symlink_to("shop")
+    loaded = load_or_recall(str(stage.path))
+    assert b"\xc0\0\2\1" in packed_zones(loaded.config.zones)[from_text("shop.test.")]
+    assert [*loaded.broken_zones] == [str(shop / "shop.test.zone")]
+    shop.unlink()
+    assert from_text("shop.test.") not in load_or_recall(str(stage.path)).config.zones
