@@ -1,7 +1,8 @@
 """The rules of accepting a loss, and the record of the losses that the operator was shown.
 
 `rrdns domain accept` approves one held-back list. `rrdns reload --accept` approves all of them, and
-a refused configuration.
+a refused configuration. These rules do not apply to a primary's catalog, which only `domain accept`
+approves, as it is held.
 
 1. An accept covers only what was shown. A script or the watcher may load a worse version after the
    operator has looked, so the smallest loss since the first hold or refusal counts.
