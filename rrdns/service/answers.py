@@ -169,7 +169,7 @@ class Answers(Component):
         for loop in self._loops:
             loop.misses.on_update = listener
 
-    def set_peer_handler(self, handler: PeerHandler | None) -> None:
+    def set_peer_handler(self, handler: PeerHandler) -> None:
         """Register the handler for peers' signed TCP requests; it is called from another thread."""
         self._tcp.misses.on_peer_request = handler
 

@@ -19,10 +19,12 @@ from rrdns.model.names import Name, from_text
 from rrdns.model.sources import API
 from rrdns.service.domains import Domains
 from rrdns.service.lists.api_list import Stamp
+from rrdns.service.lists.domain_log import warn_by_name
 
 # Far longer than the sender waits for all parts of a write.
 _PARTS_SECONDS: Final = 600.0
 _SHOWN: Final = 3
+_REFUSED: Final = "event=domains_refused names=%s%s"
 
 
 class DomainReceiver:
@@ -62,6 +64,9 @@ class DomainReceiver:
         # A shared name is refused only if it has no entry here, which is what the sender wants.
         if not shared and (refused := [f"{name}: {why}" for name, why in done.refused]):
             reply["refusals"] = [abridged(refused, _SHOWN)]
+            if late:
+                # No command awaits this reply, and it is too short for all names.
+                warn_by_name(_REFUSED, [], [from_text(name) for name, _ in done.refused])
         warnings = [each for each in done.warnings if each not in done.advice]
         # The warning that the change was not saved comes last.
         return {**reply, "warnings": warnings[-_SHOWN:], "time": time.monotonic()}

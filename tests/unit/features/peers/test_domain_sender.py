@@ -404,6 +404,15 @@ async def test_a_missed_addition_that_the_peer_refuses_is_logged(stages, pair, n
     assert line.endswith("repeat the command")
 
 
+async def test_the_peer_names_all_missed_additions_that_it_refuses(stages, pair, network, caplog):
+    await edit(stages[1], "other.test", ", ".join(names(5)))
+    network.down.add(stages[1].port)
+    await pair[0].domains.add([*names(5), "taken.test"], "parked")
+    network.down.clear()
+    await until(lambda: not sender_of(pair[0]).tasks, "the missed additions")
+    assert f"event=domains_refused names={','.join(names(5))}" in caplog.messages
+
+
 async def test_a_peer_that_only_greets_gets_no_missed_names(pair, network, monkeypatch):
     receive = AsyncMock(side_effect=protocol.PeerError("it cannot change its list"))
     monkeypatch.setattr(domain_receiver.DomainReceiver, "receive", receive)
