@@ -1,17 +1,12 @@
-"""`make fuzz`: look for an input that breaks an invariant, for SECONDS.
-
-The seeds are mutated at random. If you have installed atheris, coverage guides the fuzzing instead,
-but it has no wheel for Python 3.15, so `make fuzz` does not install it.
-"""
+"""`make fuzz`: mutate packets at random for SECONDS, to find one that breaks an invariant."""
 
 import random
 import sys
-import tempfile
 import time
 from collections.abc import Iterator
-from pathlib import Path
 
-from fuzz.inputs import MAX_BYTES, mutated, packets, streams
+from fuzz.inputs import mutated, packets, streams
+from fuzz.targets import PacketTarget, StreamTarget, golden_snapshot
 
 _BATCH = 1000
 _PACKET, _STREAM = b"P", b"S"
@@ -21,9 +16,6 @@ class Target:
     """Combines the packet and TCP stream fuzz targets; the first input byte selects one."""
 
     def __init__(self) -> None:
-        # Imported late, so that atheris can instrument the code under test.
-        from fuzz.targets import PacketTarget, StreamTarget, golden_snapshot
-
         snapshot = golden_snapshot()
         self._packet, self._stream = PacketTarget(snapshot), StreamTarget(snapshot)
 
@@ -32,28 +24,8 @@ class Target:
         (self._stream if data[:1] == _STREAM else self._packet)(data[1:])
 
 
-def _corpus() -> list[bytes]:
-    found = packets()
-    return [
-        *(_PACKET + b"\0" + packet for packet in found),
-        *(_STREAM + b"\0" + stream for stream in streams(found) if len(stream) < MAX_BYTES),
-    ]
-
-
-def _guided(seconds: int) -> None:
-    import atheris
-
-    with atheris.instrument_imports(include=["rrdns"]):
-        target = Target()
-    with tempfile.TemporaryDirectory(prefix="rrdns-fuzz-") as directory:
-        for number, data in enumerate(_corpus()):
-            (Path(directory) / str(number)).write_bytes(data)
-        options = [f"-max_total_time={seconds}", f"-max_len={MAX_BYTES}", directory]
-        atheris.Setup([sys.argv[0], *options], target)
-        atheris.Fuzz()
-
-
-def _unguided(seconds: int) -> None:
+def main(seconds: int) -> None:
+    """Fuzz for this long; raises if an input breaks an invariant."""
     target, seed = Target(), random.SystemRandom().randrange(2**32)
     found = packets()
     end, tried = time.monotonic() + seconds, 0
@@ -73,17 +45,5 @@ def _some(found: list[bytes], seed: int) -> Iterator[bytes]:
     yield from (_STREAM + data for data in mutated(streams(found), _BATCH // 10, seed))
 
 
-def main() -> None:
-    """Fuzz for the number of seconds given on the command line."""
-    seconds = int(sys.argv[1]) if len(sys.argv) > 1 else 60
-    try:
-        import atheris  # noqa: F401
-    except ImportError:
-        sys.stdout.write("atheris is not installed: mutating at random, not guided by coverage\n")
-        _unguided(seconds)
-    else:
-        _guided(seconds)
-
-
 if __name__ == "__main__":
-    main()
+    main(int(sys.argv[1]) if len(sys.argv) > 1 else 60)

@@ -274,7 +274,7 @@ def _web(inside: Namespace, directory: Path) -> Iterator[None]:
         server.serve_forever()
         """)
     (directory / "web.py").write_text(program)
-    command = inside.command("sh", "-c", f"cd {directory} && exec python3 web.py")
+    command = inside.command("env", f"--chdir={directory}", sys.executable, "web.py")
     with background(command, directory / "web.log") as running:
         running.wait_for_output("ready")
         yield
