@@ -33,6 +33,10 @@ EXPLANATIONS: Mapping[str, str] = {
         "With one query per connection, both servers mainly pay for the kernel to accept and "
         "close connections."
     ),
+    "whole.start/nsd": (
+        "rrdns parses the files in C, but reads, hashes and registers each of them in Python. No "
+        "single step dominates."
+    ),
     "loops.ratio": (
         "The kernel does not divide the clients evenly between two loops. The `echo` rows show "
         "what a second loop gains with no DNS work at all."
