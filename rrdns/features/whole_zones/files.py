@@ -1,8 +1,8 @@
 """Reads the files of hosted zones, and the files that they include."""
 
-import fnmatch
 import glob
 import hashlib
+import re
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
@@ -111,8 +111,8 @@ class ZoneFiles:
         """Return the known files in closed subdirectories. A search skips those, as lost+found."""
         prefix = "" if pattern.startswith("/") else self._here
         known = self._known() | {path.removeprefix(prefix) for path in self._cache.accepted_paths()}
-        unseen = map(Path, sorted(fnmatch.filter(known.difference(found), pattern)))
-        return [str(path) for path in unseen if path.match(pattern) and not is_missing(path)]
+        unseen = filter(re.compile(glob.translate(pattern)).match, known.difference(found))
+        return sorted(file for file in unseen if not is_missing(Path(file)))
 
     def cache(self, resolved: ResolveResult) -> LoadCache:
         """Return the cache for the next load."""

@@ -5,6 +5,7 @@ from pathlib import Path
 from support.stages.service import Stage
 from support.waiting import until
 
+from rrdns.config.files.loader import load
 from rrdns.model.names import from_text
 from rrdns.model.zone_map import packed_zones
 from rrdns.service.cold_start import load_or_recall
@@ -110,5 +111,11 @@ async def test_a_zone_in_an_unreachable_subdirectory_survives_a_restart(stage: S
     loaded = load_or_recall(str(stage.path))
     assert b"\xc0\0\2\1" in packed_zones(loaded.config.zones)[from_text("shop.test.")]
     assert [*loaded.broken_zones] == [str(shop / "shop.test.zone")]
+    # A start from the saved configuration must tell the next reload of that file too.
+    text = stage.path.read_text()
+    stage.path.write_text(f"{text}typo: 1\n")
+    cache = load_or_recall(str(stage.path)).cache
+    stage.path.write_text(text)
+    assert load(stage.path, tolerant=True, cache=cache).broken_zones == loaded.broken_zones
     shop.unlink()
     assert from_text("shop.test.") not in load_or_recall(str(stage.path)).config.zones

@@ -14,7 +14,7 @@ from rrdns.config.files.loader import LoadResult, load
 from rrdns.config.files.reading import Reader, stamp
 from rrdns.features.whole_zones import files as zonefiles
 from rrdns.features.whole_zones.files import read_changed, read_whole_file
-from rrdns.features.whole_zones.model import HostedZoneFile
+from rrdns.features.whole_zones.model import HostedZoneFile, LoadCache
 from rrdns.model.names import from_text
 from rrdns.model.zone_map import packed_zones
 
@@ -190,6 +190,16 @@ def test_an_unreachable_directory_without_a_zone_is_no_error(tmp_path: Path) -> 
     (tmp_path / "shop/shop.test.zone").write_text(_SOA)
     (tmp_path / "lost+found").symlink_to("lost+found")
     assert from_text("shop.test.") in load(tmp_path / "rrdns.yaml").config.zones
+
+
+def test_a_start_takes_no_hidden_include_for_a_match(tmp_path: Path) -> None:
+    (tmp_path / "rrdns.yaml").write_text(OF_FILES.replace("*.zone", "*/*"))
+    (tmp_path / "shop").mkdir()
+    (tmp_path / "shop/shop.test.zone").write_text(f"{_SOA}$INCLUDE .common\n")
+    (tmp_path / "shop/.common").write_text("www 60 A 192.0.2.1\n")
+    first = load(tmp_path / "rrdns.yaml")
+    cache = LoadCache(accepted_paths=lambda: [str(tmp_path / "shop/.common")])
+    assert load(tmp_path / "rrdns.yaml", cache=cache).problems == first.problems
 
 
 def test_a_directory_is_no_pattern(path: Path) -> None:
