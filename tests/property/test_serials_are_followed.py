@@ -97,6 +97,9 @@ class File:
 class Server:
     """A simulated rrdns server; after a crash it restarts from the serials that it last saved."""
 
+    # As the stand-in for the `Publisher`, it has published before the members are compared.
+    has_begun = True
+
     def __init__(self, world: World) -> None:
         self.world = world
         self.file = File()
