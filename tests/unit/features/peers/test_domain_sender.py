@@ -132,15 +132,23 @@ async def test_an_addition_is_sent_until_the_peer_can_save_it(pair, monkeypatch)
 
 async def test_a_command_that_skipped_a_peer_does_not_undo_its_return(pair, monkeypatch):
     one, two = pair
-    changes = sender_of(one)
+    changes, is_skipped = sender_of(one), asyncio.Event()
+    catch_up, exchange = changes._catch_up, changes._exchange
+
+    async def probe_later(endpoint):
+        # On a slow disk, a probe would otherwise succeed before the next command skips the peer.
+        await is_skipped.wait()
+        await catch_up(endpoint)
+
+    monkeypatch.setattr(changes, "_catch_up", probe_later)
     async with two.domain_lists.changing:
         with monkeypatch.context() as patch:
             patch.setattr(protocol, "_CHANGE_SECONDS", 0.05)
             await one.domains.add(["a.test"], None)
-    exchange = changes._exchange
 
     async def slowly(*arguments):
         peers = await exchange(*arguments)
+        is_skipped.set()
         await until(lambda: not changes._silent, "the reply to a probe")
         return peers
 
