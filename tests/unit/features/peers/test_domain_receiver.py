@@ -243,7 +243,8 @@ async def test_a_cancelled_request_does_not_cancel_its_write():
     async def change_here(*_):
         return await disk
 
-    domains = AsyncMock(**{"change_here.side_effect": change_here})
+    domains = AsyncMock()
+    domains.api.change_here.side_effect = change_here
     request = asyncio.create_task(domain_receiver.DomainReceiver(domains).receive(_part("a.test")))
     await until(lambda: domains.api.change_here.await_count, "the write")
     request.cancel()
