@@ -5,10 +5,10 @@ from collections.abc import Callable
 
 from rrdns.model.conditions import Condition
 from rrdns.model.errors import NotRunningError, RrdnsError
-from rrdns.web.concerns import Level
-from rrdns.web.documents import Status, without_balancers
-from rrdns.web.headline import headline, others
-from rrdns.web.node_concerns import filters
+from rrdns.status.concerns import Level
+from rrdns.status.documents import Status, without_balancers
+from rrdns.status.headline import headline, others
+from rrdns.status.node_concerns import filters
 
 UNKNOWN = 3
 # The maximum length of the output line; monitoring agents truncate longer output.

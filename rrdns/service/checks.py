@@ -13,10 +13,10 @@ from rrdns.selection.overrides import override_of
 from rrdns.selection.select import NO_OVERRIDES, Overrides
 from rrdns.service.component import Component
 from rrdns.service.publisher import Publisher
+from rrdns.status.troubles import Trouble, TroubleKind
+from rrdns.status.words import since_text
 from rrdns.store.saver import Saver
 from rrdns.store.verdicts import VerdictFile
-from rrdns.web.troubles import Trouble, TroubleKind
-from rrdns.web.words import since_text
 
 _FIRST_ROUND_SECONDS = 5.0
 # Interval for saving the times of the last checks. A changed verdict is saved sooner.

@@ -10,8 +10,8 @@ from rrdns.model.settings import Config
 from rrdns.model.state_files import StateFileProblem
 from rrdns.model.targets import TargetKey
 from rrdns.selection.overrides import OverrideResult
-from rrdns.web.feature_status import FeatureStatus
-from rrdns.web.troubles import Trouble
+from rrdns.status.feature_status import FeatureStatus
+from rrdns.status.troubles import Trouble
 
 
 class Component(Protocol):

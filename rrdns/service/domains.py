@@ -23,7 +23,7 @@ from rrdns.service.publisher import Publisher
 from rrdns.service.reload.accepting import Accept
 from rrdns.service.reload.reloads import Reloads
 from rrdns.service.subdomains import without_subdomains
-from rrdns.web.feature_status import FeatureStatus
+from rrdns.status.feature_status import FeatureStatus
 lazy from rrdns.features.whole_zones.mail_warnings import remarks
 
 _ONLY_HERE = "accepted only on this server: each peer needs its own accept"

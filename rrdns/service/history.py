@@ -11,10 +11,10 @@ from rrdns.model.targets import TargetKey, Verdict
 from rrdns.service.component import Component
 from rrdns.service.host_log import HostLog
 from rrdns.service.publisher import Publisher
+from rrdns.status.outage_reason import coded
 from rrdns.store.history import HistoryFile
 from rrdns.store.saver import Saver
 from rrdns.table.table import Table
-from rrdns.web.outage_reason import coded
 
 # The history is also saved at this interval when nothing changes, because after a crash it ends at
 # the last write. A change is saved at once.

@@ -7,8 +7,8 @@ from rrdns.server.activation import open_sockets
 from rrdns.server.sockets import BoundSockets
 from rrdns.service.component import Component
 from rrdns.service.publisher import Publisher
-from rrdns.web.concerns import Concern, Level
-from rrdns.web.feature_status import FeatureStatus
+from rrdns.status.concerns import Concern, Level
+from rrdns.status.feature_status import FeatureStatus
 
 
 class Sockets(Component):

@@ -6,7 +6,7 @@ from contextlib import AsyncExitStack
 from rrdns.process.task_watch import TaskWatch
 from rrdns.process.threads import THREAD_SHORTAGE, is_waiting_for_thread
 from rrdns.service.component import Component
-from rrdns.web.troubles import Trouble, TroubleKind
+from rrdns.status.troubles import Trouble, TroubleKind
 
 
 class WatchedTasks(Component):

@@ -24,9 +24,9 @@ from rrdns.model.targets import (
 )
 from rrdns.prober.single_run import CheckRun
 from rrdns.selection.snapshot import make_snapshot
-from rrdns.web.concerns import Level
-from rrdns.web.headline import headline
-from rrdns.web.status import status
+from rrdns.status.concerns import Level
+from rrdns.status.entries import status
+from rrdns.status.headline import headline
 
 CHECKS = {
     "transaction": TransactionSettings(),

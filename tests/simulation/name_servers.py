@@ -23,9 +23,9 @@ from rrdns.model.rrtypes import AAAA, A
 from rrdns.model.targets import CheckKind, Family, Override, Reason, Verdict
 from rrdns.prober.transaction_check import check_transaction
 from rrdns.selection.snapshot import make_snapshot
+from rrdns.status.entries import status
+from rrdns.status.headline import headline
 from rrdns.store import verdicts
-from rrdns.web.headline import headline
-from rrdns.web.status import status
 from simulation.setups import configuration
 
 # Long enough for flap damping, the backoff after rate limits, and the postmaster's pause to end.

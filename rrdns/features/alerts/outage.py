@@ -7,8 +7,8 @@ from collections.abc import Iterable
 from typing import Final
 
 from rrdns.model.conditions import Condition
-from rrdns.web.causes import cause, deciding_result
-from rrdns.web.documents import NodeEntry
+from rrdns.status.causes import cause, deciding_result
+from rrdns.status.documents import NodeEntry
 
 # The names of the alerts that a notification about a total outage replaces with one summary.
 OUTAGE_RULES: Final = frozenset({

@@ -8,7 +8,7 @@ from rrdns.features.alerts.messages import group_key
 from rrdns.features.alerts.model import Key, common_name
 from rrdns.features.cluster.model import CLUSTER
 from rrdns.features.cluster.state import Cluster
-from rrdns.web.view import View
+from rrdns.status.view import View
 
 # Allowance for members evaluating the rules at slightly different times.
 _OTHER_SECONDS = 5.0

@@ -3,5 +3,5 @@
 `expected.py` reads the configuration, `queries.py` collects the public DNS data, and `findings.py`
 compares the two. `rrdns doctor` also checks nodes, peers and notifications. With
 `monitor_delegation`, the server repeats the DNS checks and reports the result under the status key
-`delegation`, which `web/headline.py` reads. This feature does not affect DNS answers.
+`delegation`, which `status/headline.py` reads. This feature does not affect DNS answers.
 """

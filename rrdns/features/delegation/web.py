@@ -2,7 +2,7 @@
 
 from collections.abc import Sequence
 
-from rrdns.web.feature_status import FeatureMetric
+from rrdns.status.feature_status import FeatureMetric
 
 
 def families(

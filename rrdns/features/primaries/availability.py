@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 from rrdns.features.primaries.model import Primary, PrimarySource
 from rrdns.features.primaries.transfers import Fault, TransferError
-from rrdns.web.concerns import Concern, Level
+from rrdns.status.concerns import Concern, Level
 
 _log = logging.getLogger("rrdns.sources")
 

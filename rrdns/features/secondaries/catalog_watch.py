@@ -16,7 +16,7 @@ from rrdns.model.names import Name, to_bare_text
 from rrdns.model.serials import is_newer
 from rrdns.model.settings import Config
 from rrdns.service.serials import may_miss_changes
-from rrdns.web.concerns import Concern, Level
+from rrdns.status.concerns import Concern, Level
 
 _log = logging.getLogger("rrdns")
 

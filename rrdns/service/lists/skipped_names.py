@@ -14,7 +14,7 @@ from rrdns.model.domains import DomainMap
 from rrdns.model.names import to_text
 from rrdns.model.settings import Config
 from rrdns.model.sources import API, SourceState
-from rrdns.web.concerns import Concern, Level
+from rrdns.status.concerns import Concern, Level
 
 _log = logging.getLogger("rrdns.sources")
 

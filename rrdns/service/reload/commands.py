@@ -16,8 +16,8 @@ from rrdns.service.lists.domain_lists import DomainLists
 from rrdns.service.lists.fetched_lists import FetchedLists
 from rrdns.service.reload.activation import Activation
 from rrdns.service.reload.reloads import Reloads
+from rrdns.status.view import ReloadResult
 from rrdns.web.routes import CLIENT_HAS_LEFT
-from rrdns.web.view import ReloadResult
 lazy from rrdns.features.domain_sources.polling import ListSource
 
 # How long a reload waits for the sources. Other reloads do not wait meanwhile.

@@ -4,7 +4,7 @@ import re
 from operator import attrgetter
 
 from rrdns.model.targets import ProbeSettings
-from rrdns.web.targets import read_document
+from rrdns.status.targets import read_document
 from support.servers.control import Control
 
 

@@ -6,8 +6,8 @@ from collections.abc import Iterator
 from prometheus_client.parser import text_string_to_metric_families
 from prometheus_client.samples import Sample
 
+from rrdns.status.view import View
 from rrdns.web.exposition import Exposition
-from rrdns.web.view import View
 
 
 def page(view: View, accept: str = "") -> str:

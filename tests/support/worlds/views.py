@@ -23,8 +23,8 @@ from rrdns.model.targets import (
 )
 from rrdns.model.traffic import TrafficCounts
 from rrdns.model.zones import Contents, Profile, Soa, Zone
-from rrdns.web.troubles import Trouble, TroubleKind
-from rrdns.web.view import ReloadState, View
+from rrdns.status.troubles import Trouble, TroubleKind
+from rrdns.status.view import ReloadState, View
 from support.worlds.assessments import Assessed, fast_state
 
 SETTINGS = ProbeSettings()

@@ -9,7 +9,7 @@ from support.worlds.views import cluster, host, make_view, member
 from rrdns.cli.monitoring_plugin import check
 from rrdns.model.errors import ControlError, NotRunningError
 from rrdns.model.targets import Check, ProbeSettings
-from rrdns.web.status import status
+from rrdns.status.entries import status
 
 
 def raises(error: Exception) -> Any:

@@ -8,11 +8,11 @@ from support.stages.service import Stage
 from rrdns.config.files.loader import load
 from rrdns.features.table import FEATURES, Feature
 from rrdns.service.component import Component
-from rrdns.web.concerns import Concern, Level
+from rrdns.status.concerns import Concern, Level
+from rrdns.status.entries import status
+from rrdns.status.feature_status import FeatureMetric, FeatureStatus
+from rrdns.status.headline import others
 from rrdns.web.exposition import Exposition
-from rrdns.web.feature_status import FeatureMetric, FeatureStatus
-from rrdns.web.headline import others
-from rrdns.web.status import status
 
 
 class Example(Component):

@@ -15,10 +15,10 @@ from support.wire.metrics_page import page, samples
 from support.worlds.views import NO_TRAFFIC, cluster, host, make_view, member, state
 
 from rrdns.model.targets import ProbeResult, Reason, Verdict
+from rrdns.status.view import View, in_rotation, uses
 from rrdns.web.exposition import SLICE, Exposition
 from rrdns.web.metric_family import Scrape
 from rrdns.web.metrics import FAMILIES
-from rrdns.web.view import View, in_rotation, uses
 
 OPENMETRICS = "application/openmetrics-text;version=1.0.0,text/plain;version=0.0.4;q=0.5"
 

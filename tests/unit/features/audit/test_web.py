@@ -7,7 +7,7 @@ from support.worlds.views import UNIX_NOW, cluster
 from rrdns.features.audit import web as audit_module
 from rrdns.features.audit.report import Report
 from rrdns.features.audit.web import Audit
-from rrdns.web.feature_status import FeatureStatus
+from rrdns.status.feature_status import FeatureStatus
 
 ENTRY = {
     "domain": "customer.test",

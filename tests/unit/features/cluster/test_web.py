@@ -14,11 +14,11 @@ from rrdns.features.alerts.rules import RULES
 from rrdns.features.cluster import web
 from rrdns.features.cluster.state import Cluster
 from rrdns.model.targets import Verdict
-from rrdns.web.concerns import Level
-from rrdns.web.headline import headline
-from rrdns.web.status import status, summary
+from rrdns.status.concerns import Level
+from rrdns.status.entries import status, summary
+from rrdns.status.headline import headline
+from rrdns.status.view import View
 from rrdns.web.status_page import render as page_of
-from rrdns.web.view import View
 
 MEMBERS = {"ns1": (5.0, "0.2.0", "majority"), "ns2": (6.0, "0.2.0", "majority")}
 
