@@ -12,6 +12,7 @@ from rrdns.config.lists.served import Served, decide
 from rrdns.model.domains import DomainMap
 from rrdns.model.settings import Config
 from rrdns.model.sources import API
+from rrdns.process.current_client import CLIENT_HAS_LEFT
 from rrdns.process.threads import in_background
 from rrdns.service.component import Component
 from rrdns.service.lists.domain_lists import DomainLists
@@ -24,7 +25,6 @@ from rrdns.service.reload.list_contents import (
     find_contents,
     with_moved_domains,
 )
-from rrdns.web.routes import CLIENT_HAS_LEFT
 
 # How long a reload waits for a new source without which it would be refused. A start may include
 # such a reload, and systemd allows it 90 seconds.

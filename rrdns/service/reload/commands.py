@@ -11,13 +11,13 @@ from rrdns.config.lists.served import Served
 from rrdns.config.lists.shrinking import why_held_back
 from rrdns.model.domain_changes import Changes
 from rrdns.model.sources import SourceState, held_back_line
+from rrdns.process.current_client import CLIENT_HAS_LEFT
 from rrdns.process.threads import in_background
 from rrdns.service.lists.domain_lists import DomainLists
 from rrdns.service.lists.fetched_lists import FetchedLists
 from rrdns.service.reload.activation import Activation
 from rrdns.service.reload.reloads import Reloads
 from rrdns.status.view import ReloadResult
-from rrdns.web.routes import CLIENT_HAS_LEFT
 lazy from rrdns.features.domain_sources.polling import ListSource
 
 # How long a reload waits for the sources. Other reloads do not wait meanwhile.

@@ -16,11 +16,11 @@ from rrdns.model.domain_changes import Changes
 from rrdns.model.domains import NO_DOMAINS, DomainMap
 from rrdns.model.settings import Config
 from rrdns.model.sources import API, Source
+from rrdns.process.current_client import CLIENT_HAS_LEFT
 from rrdns.process.threads import in_background
 from rrdns.service.lists.domain_lists import DomainLists
 from rrdns.service.lists.saved_lists import SavedLists
 from rrdns.service.publisher import Publisher
-from rrdns.web.routes import CLIENT_HAS_LEFT
 
 # How long a reload waits for a new source's first list, so that its domains are served at once.
 _FIRST_SECONDS = 5.0

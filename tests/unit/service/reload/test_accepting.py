@@ -15,11 +15,11 @@ from rrdns.features.domain_sources.command import CommandFetcher
 from rrdns.features.domain_sources.fetcher import FailureReason, FetchError
 from rrdns.model.errors import NoListError
 from rrdns.model.names import to_text
+from rrdns.process.current_client import CLIENT_HAS_LEFT
 from rrdns.service.cold_start import load_or_recall
 from rrdns.service.lists import fetched_lists
 from rrdns.service.reload import commands
 from rrdns.service.service import Service
-from rrdns.web.routes import CLIENT_HAS_LEFT
 
 ALL = [f"shop{number}.test" for number in range(100)]
 ALL_GONE = "all 100 domains are gone (shop0.test, shop1.test, shop10.test and 97 more)"

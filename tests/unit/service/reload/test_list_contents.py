@@ -13,10 +13,10 @@ from support.waiting import until
 
 from rrdns.cli import cli
 from rrdns.model.names import from_text
+from rrdns.process.current_client import CLIENT_HAS_LEFT
 from rrdns.service.cold_start import load_or_recall
 from rrdns.service.reload import activation, list_contents
 from rrdns.service.service import Service
-from rrdns.web.routes import CLIENT_HAS_LEFT
 
 NAMES = [f"shop{number}.test" for number in range(100)]
 OLD = "  - file: old.txt\n"
