@@ -31,7 +31,7 @@ _FLAGS = ["-O3", "-Wno-unused-function"]
 _SOURCES = {
     "rrdns.executor._native": "rrdns/executor/_native.pyx",
     "rrdns.model._domain_loops": "rrdns/model/_domain_loops.pyx",
-    "rrdns.features.whole_zones._fast_reader": "rrdns/features/whole_zones/_fast_reader.pyx",
+    "rrdns.features.hosted_zones._fast_reader": "rrdns/features/hosted_zones/_fast_reader.pyx",
     "rrdns.server._loop": "rrdns/server/_loop.pyx",
     "rrdns.server._tcp": "rrdns/server/_tcp.pyx",
 }

@@ -33,7 +33,7 @@ EXPLANATIONS: Mapping[str, str] = {
         "With one query per connection, both servers mainly pay for the kernel to accept and "
         "close connections."
     ),
-    "whole.start/nsd": (
+    "hosted.start/nsd": (
         "rrdns parses the files in C, but reads, hashes and registers each of them in Python. No "
         "single step dominates."
     ),

@@ -120,6 +120,6 @@ GOALS: Sequence[Goal] = (
     Goal("memory with one domain", "sizes.megabytes/1", 60, " MB", 0),
     Goal("startup time, ratio to the fastest other server", "domains.start", 1.0),
     Goal("memory, ratio to the smallest other server", "domains.memory", 1.0),
-    Goal("startup time, ratio to NSD", "whole.start/nsd", 1.0),
+    Goal("startup time, ratio to NSD", "hosted.start/nsd", 1.0),
     Goal("highest ratio of CPU time", "growth.cpu", 12, digits=1),
 )

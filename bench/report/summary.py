@@ -6,7 +6,7 @@ from bench.report.tables import Headline, Section, display, markdown_table, rati
 
 _COLUMNS = ("rrdns", "gdnsd", "PowerDNS", "NSD")
 # Section keys, in the order of their rows. Rows of other sections come last.
-_ORDER = ("filters", "failover", "probes", "mix", "fixed", "tcpanew", "sizes", "domains", "whole")
+_ORDER = ("filters", "failover", "probes", "mix", "fixed", "tcpanew", "sizes", "domains", "hosted")
 _CPU_LOADS = {
     "mix": "UDP query at full load",
     "fixed": "UDP query at a low, fixed rate",

@@ -12,13 +12,13 @@ from bench.scenarios import (
     fleet,
     floods,
     growth,
+    hosted_zones,
     loops,
     probes,
     signing,
     sizes,
     tcp,
     udp,
-    wholezones,
 )
 
 Scenario = Callable[[Options], list[Section]]
@@ -39,6 +39,6 @@ SCENARIOS: Mapping[str, Scenario] = {
     "loops": loops.two_loops,
     "sizes": sizes.small_to_large,
     "domains": domains.many_domains,
-    "whole": wholezones.many_whole_zones,
+    "hosted": hosted_zones.many_hosted_zones,
     "growth": growth.tenfold_input,
 }

@@ -26,7 +26,7 @@ DOMAIN = HEAD + "".join(
     f"@ MX {preference} {host}.example.com.\n" for host, preference in PREFERENCES.items()
 )
 # The zone of a customer with a website and mail: 12 records.
-WHOLE = """\
+HOSTED = """\
 $ORIGIN {domain}.
 $TTL 3600
 @ SOA ns1.example.com. hostmaster.example.com. 2024010101 7200 900 1209600 60
@@ -49,8 +49,8 @@ class Job:
     """A server's task: its port on 127.0.0.1, the directory for its files, and its domains.
 
     `accepting` is the port on which the hosts' addresses accept connections. `workers` is the
-    number of UDP loops, threads or processes. `zones` is a directory filled by `write_whole_zones`;
-    without it, all domains have the same records.
+    number of UDP loops, threads or processes. `zones` is a directory filled by
+    `write_hosted_zones`; without it, all domains have the same records.
     """
 
     directory: Path
@@ -88,10 +88,10 @@ def write_zones(job: Job) -> None:
     (job.directory / "domain.zone").write_text(DOMAIN)
 
 
-def write_whole_zones(directory: Path, domains: Sequence[str]) -> None:
+def write_hosted_zones(directory: Path, domains: Sequence[str]) -> None:
     """Write a zone file with 12 records for each domain, `NAME.zone`."""
     for number, domain in enumerate(domains):
-        text = WHOLE.format(domain=domain, last=number % 250 + 1)
+        text = HOSTED.format(domain=domain, last=number % 250 + 1)
         (directory / f"{domain}.zone").write_text(text)
 
 

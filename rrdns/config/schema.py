@@ -47,9 +47,9 @@ from rrdns.features.cluster.schema import ClusterModel
 from rrdns.features.dane.schema import tlsa_item
 from rrdns.features.delegation.schema import MonitorModel
 from rrdns.features.dnssec.model import DnssecSettings
+from rrdns.features.hosted_zones.schema import MX_OF_APEX, PARTS, RECORDS
 from rrdns.features.peers.schema import PeersModel
 from rrdns.features.secondaries.schema import AcmeModel, PrimaryModel, TransfersModel
-from rrdns.features.whole_zones.schema import MX_OF_APEX, PARTS, RECORDS
 from rrdns.model import settings
 from rrdns.model.endpoints import Endpoint
 from rrdns.model.hosts import Host, MinHealthy, Policy

@@ -57,7 +57,7 @@ def _has_acme_key(config: Config) -> bool:
 
 def _has_hosted_zones(config: Config) -> bool:
     # Zones from primaries arrive without a reload.
-    return bool(config.intake.feeds) or any(config.whole_zones())
+    return bool(config.intake.feeds) or any(config.hosted_zones())
 
 
 def _receives_notify(config: Config) -> bool:
@@ -82,7 +82,7 @@ FEATURES = (
             has_metrics=True),
     Feature("acme", "acme", _has_acme_key, has_routes=True),
     Feature("domains.*.primaries", "primaries", _receives_notify),
-    Feature("domains.*.zone_files", "whole_zones", _has_hosted_zones,
+    Feature("domains.*.zone_files", "hosted_zones", _has_hosted_zones,
             state_file="zone-files.sqlite"),
     Feature("audit", "audit", lambda config: AUDIT.of(config).resolver is not None,
             has_routes=True, has_metrics=True),

@@ -24,7 +24,7 @@ from rrdns.service.reload.accepting import Accept
 from rrdns.service.reload.reloads import Reloads
 from rrdns.service.subdomains import without_subdomains
 from rrdns.status.feature_status import FeatureStatus
-lazy from rrdns.features.whole_zones.mail_warnings import remarks
+lazy from rrdns.features.hosted_zones.mail_warnings import remarks
 
 _ONLY_HERE = "accepted only on this server: each peer needs its own accept"
 
@@ -103,32 +103,32 @@ class Domains:
     def all(self) -> tuple[DomainMap, Lists]:
         """Return all domains, and the list of each source in order of precedence.
 
-        Safe in any thread. With 100,000 whole zones the first call takes seconds.
+        Safe in any thread. With 100,000 hosted zones the first call takes seconds.
         """
         config, lists, cached = self._publisher.config, self._domain_lists.lists, self._all
         if cached is not None and cached[0]() is config and cached[1] is lists:
             return cached[2]
-        result = self._with_whole_zones(config, lists)
+        result = self._with_hosted_zones(config, lists)
         self._all = ref(config), lists, result
         return result
 
-    def _with_whole_zones(self, config: Config, lists: Lists) -> tuple[DomainMap, Lists]:
-        domains, whole = (
+    def _with_hosted_zones(self, config: Config, lists: Lists) -> tuple[DomainMap, Lists]:
+        domains, hosted = (
             DomainMap.of(config.domains),
-            dict(without_subdomains(config).whole_zones()),
+            dict(without_subdomains(config).hosted_zones()),
         )
-        if not whole:
+        if not hosted:
             return domains, lists
         feeds = {} if self.primaries is None else self.primaries.feeds(config)
         by_source: dict[str, dict[Name, Profile]] = {}
-        for name, profile in whole.items():
+        for name, profile in hosted.items():
             source = feeds[name].name if name in feeds else ZONE_FILES
             by_source.setdefault(source, {})[name] = profile
         more = {source: NO_DOMAINS.changed(zones, ()) for source, zones in by_source.items()}
-        return domains.changed(whole, ()), {**more, **lists}
+        return domains.changed(hosted, ()), {**more, **lists}
 
     def zone(self, name: Name) -> HostedZoneState | None:
-        """Return the status of a domain's whole zone, or None if it has no whole zone."""
+        """Return the status of a domain's hosted zone, or None if it has no hosted zone."""
         config = self._publisher.config
         if self.primaries is None:
             state = _state_of_zone_file(config, name)
@@ -214,6 +214,6 @@ class Domains:
 
 def _state_of_zone_file(config: Config, name: Name) -> HostedZoneState | None:
     zone = config.zones.get(name)
-    if zone is None or zone.whole is None:
+    if zone is None or zone.hosted is None:
         return None
-    return HostedZoneState(zone.whole.file, "current", remarks=tuple(remarks(zone)))
+    return HostedZoneState(zone.hosted.file, "current", remarks=tuple(remarks(zone)))

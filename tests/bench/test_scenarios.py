@@ -13,9 +13,9 @@ from bench.loads.smtp import Session, read_log
 from bench.measure.options import Options
 from bench.report.tables import Section
 from bench.scenarios.domains import beside_the_best
+from bench.scenarios.hosted_zones import beside
 from bench.scenarios.loops import rate_ratios
 from bench.scenarios.probes import hosts_and_nodes, intervals
-from bench.scenarios.wholezones import beside
 from bench.servers import SERVERS
 from bench.servers.world import Job, Server
 
@@ -91,7 +91,7 @@ def test_connections_are_read_up_to_the_last_whole_one() -> None:
 
 def test_one_slow_start_does_not_decide_the_ratio() -> None:
     starts = {"rrdns": [9.0, 3.0, 3.0, 2.0, 3.0], "nsd": [3.0, 4.0, 4.0, 4.0, 4.0]}
-    section = Section("whole", "", []).with_samples(beside("start", starts))
+    section = Section("hosted", "", []).with_samples(beside("start", starts))
     assert section.figures == {"start/nsd": 0.75}
     assert section.spreads == {"start/nsd": (0.75, 0.75)}
 

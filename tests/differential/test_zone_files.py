@@ -13,8 +13,8 @@ from support.zones.shapes import MAKERS
 
 from rrdns.config.document import Document
 from rrdns.config.report import Report
-from rrdns.features.whole_zones.files import read_whole_file
-from rrdns.features.whole_zones.owner_records import OF_SIGNING, read_records
+from rrdns.features.hosted_zones.files import read_hosted_file
+from rrdns.features.hosted_zones.owner_records import OF_SIGNING, read_records
 from rrdns.model.canonical import canonical_rdata
 from rrdns.model.names import Name, from_text, is_below, to_text
 from rrdns.model.rrtypes import CNAME, DNAME, NS, SOA, type_text
@@ -81,11 +81,11 @@ def rrdns(path: Path, apex: Name) -> tuple[Records, list[str]]:
     def read(file: Path) -> bytes:
         return (path if str(file) == shown else file).read_bytes()
 
-    whole = read_whole_file(shown, read)
-    assert (whole.apex or whole.named) == apex
+    hosted = read_hosted_file(shown, read)
+    assert (hosted.apex or hosted.named) == apex
     report = Report(Document(shown, None))
-    sets, _ = read_records(report, shown, whole.rrsets, apex, whole.bare, is_signed=True)
-    report.problems.extend(whole.problems)
+    sets, _ = read_records(report, shown, hosted.rrsets, apex, hosted.bare, is_signed=True)
+    report.problems.extend(hosted.problems)
     records = {
         (to_text(owner + apex), type_text(rrtype)): (
             rrset.ttl_seconds,

@@ -18,9 +18,9 @@ from support.waiting import wait_until
 from rrdns.features.audit.report import Report
 from rrdns.features.audit.store import AuditFile
 from rrdns.features.dnssec.presignature_store import PresignatureFile
+from rrdns.features.hosted_zones.store import ZoneCacheFile
 from rrdns.features.primaries.store import PrimariesFile
 from rrdns.features.secondaries.store import JournalFile
-from rrdns.features.whole_zones.store import ZoneCacheFile
 from rrdns.model.presignatures import NO_PRESIGNATURES
 from rrdns.store.json_files import write_json
 

@@ -67,11 +67,11 @@ def said_by(table: Table) -> object:
     return names, table.profiles, table.refused, rotors
 
 
-def _is_of_a_whole_zone(packet: bytes, config: Config) -> bool:
+def _is_of_a_hosted_zone(packet: bytes, config: Config) -> bool:
     query = scan(packet)
-    whole = packed_zones(config.zones)
+    hosted = packed_zones(config.zones)
     return query is not None and any(
-        query.name[offset:] in whole for offset in suffix_offsets(query.name)
+        query.name[offset:] in hosted for offset in suffix_offsets(query.name)
     )
 
 
@@ -97,7 +97,7 @@ def test_a_table_says_the_same_whatever_was_before_it(data: st.DataObject) -> No
         for asked in data.draw(st.lists(queries(), max_size=5)):
             # All executors are at the same round-robin position, so their replies must be equal.
             said_of = {executor.execute(asked.packet, TCP4, asked.client) for executor in executors}
-            if _is_of_a_whole_zone(asked.packet, config):
+            if _is_of_a_hosted_zone(asked.packet, config):
                 # The Python executor has no precompiled answers for hosted zones.
                 said_of -= {None}
                 assert len(said_of) <= 1

@@ -17,20 +17,20 @@ cdef struct names_t:
     uint64_t mask
     uint64_t depths[2]
 
-cdef struct whole_t:
+cdef struct hosted_t:
     # A hosted zone, in the serialized format of `rrdns.model.packed_zones`.
     uint64_t hash
     const uint8_t *apex      # the apex in wire format; NULL marks an empty hash slot
     const uint8_t *zone
     uint32_t size            # length of the apex in bytes
 
-cdef struct whole_part_t:
-    const whole_t *places
+cdef struct hosted_part_t:
+    const hosted_t *places
     uint64_t mask
 
-cdef struct wholes_t:
+cdef struct hosted_zones_t:
     # The hosted zones by apex, sharded like `names_t`.
-    const whole_part_t *parts
+    const hosted_part_t *parts
     uint64_t mask
     uint64_t depths[2]
     # Some hosted zones are signed, so the responder answers for all of them.

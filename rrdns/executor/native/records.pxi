@@ -39,17 +39,17 @@ cdef bint has_built(
 
 
 cdef bint write_absence(
-    writer_t *writer, const whole_t *whole, const asked_t *asked,
+    writer_t *writer, const hosted_t *hosted, const asked_t *asked,
 ) noexcept nogil:
     """Write the SOA, with the TTL of a negative answer (RFC 2308, section 5)."""
     # In a packed zone the apex is the first name, and the SOA is its first RRset.
-    cdef const uint8_t *zone = whole.zone
+    cdef const uint8_t *zone = hosted.zone
     cdef const uint8_t *soa = zone + load32(zone + ZONE_HEAD) + 4
     cdef uint32_t ttl = load32(soa + 2)
     cdef uint32_t minimum = load32(soa + SET_HEAD + 2 + load16(soa + SET_HEAD) - 4)
     if zone[0] & IS_LEFT:
         return False
-    return write_set(writer, asked, soa, whole.apex, whole.size, min(ttl, minimum))
+    return write_set(writer, asked, soa, hosted.apex, hosted.size, min(ttl, minimum))
 
 
 cdef bint write_set(

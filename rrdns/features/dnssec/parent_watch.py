@@ -84,7 +84,7 @@ class Parents(Component):
         self._failing_since: dict[Name, float] = {}
         self._longest_ttls: dict[str, int] = {}
         self._of_domains: dict[str, Counter[ParentState]] = {}
-        self._of_whole_zones: dict[str, Counter[ParentState]] = {}
+        self._of_hosted_zones: dict[str, Counter[ParentState]] = {}
         self._publisher = publisher
         self._signing = signing
         self._follower = follower
@@ -100,7 +100,7 @@ class Parents(Component):
     def counted(self, profile: str) -> Counter[ParentState]:
         """Count a profile's domains by the state of their DS, as far as they have been polled."""
         none = Counter[ParentState]()
-        return self._of_domains.get(profile, none) + self._of_whole_zones.get(profile, none)
+        return self._of_domains.get(profile, none) + self._of_hosted_zones.get(profile, none)
 
     def old_ds_seconds(self, holder: Holder) -> int:
         """Return for how many seconds resolvers may still see a zone's old DS after it changes.
@@ -215,7 +215,7 @@ class Parents(Component):
                     await self._poll_zone(dns_client, apex, counts)
                 except Exception as error:
                     self._note_failure(apex, error)
-            self._of_whole_zones = counts
+            self._of_hosted_zones = counts
             is_changing = any(map(self.is_changing, zones))
             with suppress(TimeoutError):
                 async with asyncio.timeout(_FAST_POLL_SECONDS if is_changing else _POLL_SECONDS):
@@ -250,8 +250,8 @@ class Parents(Component):
             self._signing.current.keys.get(apex, ()),
             self._publisher.config.zones.get(apex),
         )
-        if zone is not None and zone.whole is not None:
-            counts.setdefault(zone.whole.profile, Counter())[compare(apex, keys, parent)] += 1
+        if zone is not None and zone.hosted is not None:
+            counts.setdefault(zone.hosted.profile, Counter())[compare(apex, keys, parent)] += 1
 
     async def _keep_counting(self) -> None:
         """Query the DS records of all domains of signed profiles, one at a time."""

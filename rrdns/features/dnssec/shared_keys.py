@@ -106,8 +106,8 @@ def _ends(key: Key) -> int:
 
 def profile_of(config: Config, holder: Holder) -> str | None:
     """Return the profile of a customer's hosted zone; None for other zones and for profiles."""
-    whole = None if isinstance(holder, str) else config.zones[holder].whole
-    return None if whole is None else whole.profile
+    hosted = None if isinstance(holder, str) else config.zones[holder].hosted
+    return None if hosted is None else hosted.profile
 
 
 def new_key_seconds(config: Config, holder: Holder) -> int:

@@ -8,8 +8,8 @@ from rrdns.config.report import Report
 from rrdns.config.schema import ProfileModel
 from rrdns.config.zones import BuiltContents
 from rrdns.features.audit.model import AUDIT
+from rrdns.features.hosted_zones.schema import MX_OF_APEX, RECORDS
 from rrdns.features.mta_sts.model import ANNOUNCEMENT, HOST, OWNERS, POLICIES, MtaSts
-from rrdns.features.whole_zones.schema import MX_OF_APEX, RECORDS
 from rrdns.model.names import ROOT, Name, Prefix, from_text, is_below, suffix_offsets, to_text
 from rrdns.model.rrtypes import CNAME, MX, NS, TXT
 from rrdns.model.settings import Config

@@ -37,8 +37,8 @@ def fitting(
         zone = put.get(name) or (None if name in drop else config.zones.get(name))
         if len(labels(name)) < 2:
             refused[name] = f"{to_text(name)} is not a valid customer domain"
-        elif zone is not None and zone.whole is not None and zone.whole.file != feed.name:
-            refused[name] = f"{to_text(name)} comes from {zone.whole.file} already"
+        elif zone is not None and zone.hosted is not None and zone.hosted.file != feed.name:
+            refused[name] = f"{to_text(name)} comes from {zone.hosted.file} already"
     _log_refused(feed, refused.values())
     return frozenset(members).difference(refused)
 

@@ -7,9 +7,9 @@ from rrdns.config.lists.domains import parse_names
 from rrdns.config.lists.reserved_names import refused_names
 from rrdns.config.report import Report
 from rrdns.config.schema import DomainsModel, RootModel
+from rrdns.features.hosted_zones.overlay import remaining
 from rrdns.features.primaries.model import Primary, PrimarySettings, PrimarySource
 from rrdns.features.secondaries.config import Keys, known_key
-from rrdns.features.whole_zones.overlay import remaining
 from rrdns.model.names import Name, to_text
 from rrdns.model.zones import HostedZoneInfo, Profile, Zone
 
@@ -129,5 +129,5 @@ def waiting_zones(
     """Yield a placeholder for each zone from a primary, to serve until its first transfer."""
     for feed in feeds:
         contents = remaining({}, profiles[feed.profile].contents, feed.overlay)
-        whole = HostedZoneInfo(feed.profile, feed.name, {})
-        yield from (Zone(apex, contents, whole) for apex in feed.zones)
+        hosted = HostedZoneInfo(feed.profile, feed.name, {})
+        yield from (Zone(apex, contents, hosted) for apex in feed.zones)

@@ -27,7 +27,7 @@ def judge(query: Query, snapshot: Snapshot, client: bytes, key: TsigKey | None) 
     zone = snapshot.zones.get(query.name)
     is_theirs = (query.rrtype, query.rrclass) == (SOA, CLASS_IN) and any(
         feed.catalog == query.name
-        or (zone is not None and zone.whole is not None and zone.whole.file == feed.name)
+        or (zone is not None and zone.hosted is not None and zone.hosted.file == feed.name)
         for feed in sender_feeds
     )
     return NOERROR if is_theirs else NOTAUTH if sender_feeds else REFUSED
@@ -36,7 +36,7 @@ def judge(query: Query, snapshot: Snapshot, client: bytes, key: TsigKey | None) 
 def why_ignored(name: Name, snapshot: Snapshot) -> str:
     """Return the log text that explains a rejected NOTIFY and how to fix the cause."""
     zone = snapshot.zones.get(name)
-    source = None if zone is None or zone.whole is None else zone.whole.file
+    source = None if zone is None or zone.hosted is None else zone.hosted.file
     for feed in snapshot.feeds:
         if name == feed.catalog or source == feed.name:
             shown = ", ".join(each.address for each in feed.primaries)

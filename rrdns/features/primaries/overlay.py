@@ -1,10 +1,10 @@
 """Builds the served zone by overlaying a profile's records on a transferred zone."""
 
+from rrdns.features.hosted_zones.overlay import overlaid, remaining
+from rrdns.features.hosted_zones.owner_records import OF_SIGNING, UNSIGNED, soa_of
+from rrdns.features.hosted_zones.unsupported_records import answerable
 from rrdns.features.primaries.model import PrimarySource
 from rrdns.features.primaries.versions import Version
-from rrdns.features.whole_zones.overlay import overlaid, remaining
-from rrdns.features.whole_zones.owner_records import OF_SIGNING, UNSIGNED, soa_of
-from rrdns.features.whole_zones.unsupported_records import answerable
 from rrdns.model.names import Name, Prefix, to_text
 from rrdns.model.rrtypes import NS, type_text
 from rrdns.model.zones import HostedZoneInfo, Profile, RRset, Zone
@@ -35,8 +35,8 @@ def fed_zone(
             f"{to_text(owner + apex)} {type_text(rrtype)} of the profile {profile.name} is left"
             " out: the zone has records that conflict with it"
         )
-    whole = HostedZoneInfo(profile.name, feed.name, merged.covered)
-    return Zone(apex, merged.contents, whole), tuple(remarks)
+    hosted = HostedZoneInfo(profile.name, feed.name, merged.covered)
+    return Zone(apex, merged.contents, hosted), tuple(remarks)
 
 
 def expired_zone(

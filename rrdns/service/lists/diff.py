@@ -17,7 +17,7 @@ from rrdns.model.settings import Config
 from rrdns.model.shards import differing
 from rrdns.model.zone_map import changed_zones, other_names, packed_zones
 
-# The source name that is shown for domains whose whole zone is loaded from a zone file.
+# The source name that is shown for domains whose hosted zone is loaded from a zone file.
 ZONE_FILES = "zone_files"
 # This covers every loss that a list of 100,000 domains can have without being held back.
 MAX_NAMES = 10_000
@@ -178,8 +178,8 @@ def _list_of(name: Name, served: Served) -> str:
 
 def _source_of_zone(apex: Name, served: Served) -> str:
     config = served.config
-    whole = config.zones[apex].whole
-    if whole is None or apex in config.subdomain_zones:
+    hosted = config.zones[apex].hosted
+    if hosted is None or apex in config.subdomain_zones:
         return _list_of(apex, served)
-    is_transferred = any(feed.name == whole.file for feed in config.intake.feeds)
-    return whole.file if is_transferred else ZONE_FILES
+    is_transferred = any(feed.name == hosted.file for feed in config.intake.feeds)
+    return hosted.file if is_transferred else ZONE_FILES

@@ -10,8 +10,8 @@ from hypothesis import strategies as st
 from hypothesis.strategies import DrawFn, SearchStrategy
 
 from rrdns.dns.cookie import server_cookie
-from rrdns.features.whole_zones.overlay import overlaid
-from rrdns.features.whole_zones.schema import PARTS
+from rrdns.features.hosted_zones.overlay import overlaid
+from rrdns.features.hosted_zones.schema import PARTS
 from rrdns.model.assessment import Assessment
 from rrdns.model.endpoints import Endpoint
 from rrdns.model.hosts import Host, Member, MinHealthy
@@ -166,7 +166,7 @@ def _with_fallbacks(draw: DrawFn, zones: Mapping[Name, Zone]) -> dict[Name, Zone
 
 
 @st.composite
-def _with_whole(
+def _with_hosted(
     draw: DrawFn, zones: Mapping[Name, Zone], profiles: Mapping[str, Profile]
 ) -> Mapping[Name, Zone]:
     """Turn some zones without MX hosts into hosted zones of filtered domains with a profile."""
@@ -210,7 +210,7 @@ def configs(draw: DrawFn) -> Config:
         limits=Limits(udp_payload=draw(st.sampled_from((512, 700, 1232, 4096)))),
         probe_concurrency=1,
         nodes=(),
-        zones=draw(_with_whole(draw(_with_fallbacks(zones)), profiles)),
+        zones=draw(_with_hosted(draw(_with_fallbacks(zones)), profiles)),
         profiles=profiles,
         domains=domains,
     )

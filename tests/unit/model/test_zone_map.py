@@ -1,13 +1,13 @@
 """One mapping holds both zones stored as objects and zones packed into bytes."""
 
 import pytest
-from support.worlds.wholezones import ODD, PLAIN, WHOLE
+from support.worlds.hosted_zones import HOSTED, ODD, PLAIN
 
 from rrdns.model.names import from_text
 from rrdns.model.zone_map import (
     ZoneMap,
     changed_zones,
-    count_whole,
+    count_hosted,
     origins,
     own_zones,
     packed_zones,
@@ -18,8 +18,8 @@ from rrdns.model.zones import Zone
 OWN, SHOP, SIGNED = (from_text(f"{name}.test.") for name in ("own", "shop", "signed"))
 ZONES = {
     OWN: Zone(OWN, PLAIN),
-    SHOP: Zone(SHOP, PLAIN, WHOLE),
-    SIGNED: Zone(SIGNED, ODD, WHOLE),
+    SHOP: Zone(SHOP, PLAIN, HOSTED),
+    SIGNED: Zone(SIGNED, ODD, HOSTED),
 }
 MAP = ZoneMap({}).changed(ZONES, keep_unpacked={SIGNED})
 
@@ -39,13 +39,13 @@ def test_a_map_reads_like_the_zones_it_was_made_of() -> None:
     assert MAP.get(b"\0") is None
     with pytest.raises(KeyError):
         MAP[b"\0"]
-    assert count_whole(MAP) == count_whole(ZONES) == 2
-    assert dict(origins(MAP)) == dict.fromkeys((SIGNED, SHOP), ("default", WHOLE.file))
+    assert count_hosted(MAP) == count_hosted(ZONES) == 2
+    assert dict(origins(MAP)) == dict.fromkeys((SIGNED, SHOP), ("default", HOSTED.file))
 
 
 def test_a_change_shares_the_unchanged_parts() -> None:
     assert MAP.changed({}).own is MAP.own
-    other = MAP.changed({SHOP: Zone(SHOP, ODD, WHOLE)})
+    other = MAP.changed({SHOP: Zone(SHOP, ODD, HOSTED)})
     assert other.own is MAP.own
     assert changed_zones(MAP, other) == [SHOP]
     assert changed_zones(MAP, MAP) == []

@@ -7,9 +7,9 @@ from ipaddress import ip_network
 import pytest
 from support.stages.udp import MX1, SNAPSHOT, TABLE, MakeLoop, Staged, client
 from support.wire.queries import make_query, opt
+from support.worlds.hosted_zones import HOSTED, ODD, rrset
+from support.worlds.hosted_zones import PLAIN as CONTENTS
 from support.worlds.signing import signed
-from support.worlds.wholezones import ODD, WHOLE, rrset
-from support.worlds.wholezones import PLAIN as CONTENTS
 
 from rrdns.model.names import from_text
 from rrdns.model.rrtypes import ANY, CNAME, REFUSED, TXT
@@ -90,7 +90,7 @@ def _with_wildcards(home: str) -> Table:
         profile = Profile("default", contents)
         snapshot = Snapshot({}, {"default": profile}, {apex: profile}, {})
     else:
-        zone = Zone(apex, contents, WHOLE if home.startswith("hosted") else None)
+        zone = Zone(apex, contents, HOSTED if home.startswith("hosted") else None)
         snapshot = Snapshot(ZoneMap({}).changed({apex: zone}), {"default": profile}, {}, {})
     return compile_table(signed(snapshot) if home.startswith("signed") else snapshot, 1)
 

@@ -4,7 +4,7 @@ from dataclasses import replace
 from pathlib import Path
 
 import pytest
-from support.worlds.wholezones import PLAIN, WHOLE
+from support.worlds.hosted_zones import HOSTED, PLAIN
 
 from rrdns.features.secondaries.model import Transfers
 from rrdns.model.domains import DomainMap
@@ -22,7 +22,7 @@ APEXES = [from_text(f"shop{number}.test") for number in range(4)]
 
 def _snapshot(serials: dict[Name, int], *, is_followed: bool = True) -> Snapshot:
     zones = {
-        apex: Zone(apex, with_serial(PLAIN, serial), WHOLE) for apex, serial in serials.items()
+        apex: Zone(apex, with_serial(PLAIN, serial), HOSTED) for apex, serial in serials.items()
     }
     profiles = {"default": Profile("default", PLAIN)}
     packed = ZoneMap({}).changed(zones)

@@ -5,8 +5,8 @@ from dataclasses import replace
 from support.stages.executors import Maker
 from support.wire.queries import make_query
 from support.worlds.assessments import Assessed
+from support.worlds.hosted_zones import HOSTED, PLAIN
 from support.worlds.tables import UDP4, expected, usual
-from support.worlds.wholezones import PLAIN, WHOLE
 
 from rrdns.executor.python import PythonExecutor
 from rrdns.model.domains import DomainMap
@@ -150,6 +150,6 @@ def test_a_new_domain_gives_way_to_a_hosted_zone() -> None:
     domains = DomainMap.of(SNAPSHOT.domains).changed({shop: profile}, [])
     first = compile_table(replace(SNAPSHOT, domains=domains), 1)
     assert first.names[shop] is first.profiles["default"]
-    zones = ZoneMap(SNAPSHOT.zones).changed({shop: Zone(shop, PLAIN, WHOLE)})
+    zones = ZoneMap(SNAPSHOT.zones).changed({shop: Zone(shop, PLAIN, HOSTED)})
     second = compile_table(replace(SNAPSHOT, domains=domains, zones=zones), 2, first)
     assert shop not in second.names

@@ -1,9 +1,9 @@
 """Tests which names cannot be filtered domains because they collide with a zone."""
 
 import pytest
+from support.worlds.hosted_zones import HOSTED, PLAIN
 from support.worlds.snapshots import contents, host
 from support.worlds.tables import configure
-from support.worlds.wholezones import PLAIN, WHOLE
 
 from rrdns.config.lists.reserved_names import (
     MAX_DOMAIN_BYTES,
@@ -46,7 +46,7 @@ moved NS ns.elsewhere.test.
 
 
 def test_hosted_zones_reserve_no_name_whether_packed_or_not() -> None:
-    zones = ZoneMap({APEX: Zone(APEX, ZONES[APEX])}).changed({SHOP: Zone(SHOP, PLAIN, WHOLE)})
+    zones = ZoneMap({APEX: Zone(APEX, ZONES[APEX])}).changed({SHOP: Zone(SHOP, PLAIN, HOSTED)})
     assert reserved_by(zones) == taken_names(ZONES)
     assert reserved_by(dict(zones)) == taken_names(ZONES)
 

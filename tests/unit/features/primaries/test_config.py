@@ -67,8 +67,8 @@ def test_names_and_catalogs_have_primaries(tmp_path: Path) -> None:
     zone = config.zones[shop]
     assert zone.contents.is_partial
     assert zone.contents.rrsets[b""][MX].rdatas == (b"\0\x0a" + from_text("mx1.example.com"),)
-    assert zone.whole is not None
-    assert (zone.whole.profile, zone.whole.file) == ("default", "192.0.2.53:53")
+    assert zone.hosted is not None
+    assert (zone.hosted.profile, zone.hosted.file) == ("default", "192.0.2.53:53")
     assert config.domain_count == 3
 
 
@@ -116,7 +116,7 @@ def test_a_list_or_zone_file_with_such_a_name_holds_up_nothing(tmp_path: Path) -
     (tmp_path / "a.txt").write_text("a.test\nb.test\n")
     fed = "names: [a.test], primaries: {address: 192.0.2.1}"
     config = _load(tmp_path, fed, "file: a.txt")
-    assert config.zones[from_text("a.test.")].whole is not None
+    assert config.zones[from_text("a.test.")].hosted is not None
     assert config.domain_count == 2
     zone = tmp_path / "a.test.zone"
     zone.write_text("@ 60 SOA ns.panel.test. root.panel.test. 1 2 3 4 5\n")
@@ -124,9 +124,9 @@ def test_a_list_or_zone_file_with_such_a_name_holds_up_nothing(tmp_path: Path) -
         tmp_path, fed, "zone_files: '*.zone'"
     )
     loaded = load(tmp_path / "rrdns.yaml", tolerant=True)
-    whole = loaded.config.zones[from_text("a.test.")].whole
-    assert whole is not None
-    assert whole.file == "192.0.2.1:53"
+    hosted = loaded.config.zones[from_text("a.test.")].hosted
+    assert hosted is not None
+    assert hosted.file == "192.0.2.1:53"
 
 
 def test_a_catalog_stands_once(tmp_path: Path) -> None:

@@ -28,8 +28,8 @@ def test_the_profile_stands_over_the_owners_zone() -> None:
     assert told == ()
     assert zone.contents.soa.serial == 7
     assert zone.contents.rrsets == {b"": {NS: SERVER, MX: OURS}, b"\3www": {A: ADDRESS}}
-    assert zone.whole is not None
-    assert (zone.whole.file, zone.whole.replaced) == (FEED.name, {(b"", MX): OWN})
+    assert zone.hosted is not None
+    assert (zone.hosted.file, zone.hosted.replaced) == (FEED.name, {(b"", MX): OWN})
 
 
 def test_signatures_of_others_are_left_out() -> None:

@@ -7,12 +7,12 @@ from pathlib import Path
 import pytest
 
 from rrdns.config.files.loader import load
+from rrdns.features.hosted_zones.replacing import with_zones
 from rrdns.features.primaries import zones as primaryzones
 from rrdns.features.primaries.model import Primary, PrimarySource
 from rrdns.features.primaries.versions import Version
 from rrdns.features.primaries.zone_state import PrimaryZone
 from rrdns.features.primaries.zones import PrimaryZones, source_changed
-from rrdns.features.whole_zones.replacing import with_zones
 from rrdns.model.names import Name, from_text
 from rrdns.model.rrtypes import MX, NS, PTR, SOA, TXT, A
 from rrdns.model.settings import Config
@@ -203,8 +203,8 @@ def test_a_member_moves_to_another_catalog(
         assert STAYS in found.zones
     assert refused == {}
     assert zones.feeds(found)[MOVED].catalog == OTHER
-    assert found.zones[MOVED].whole is not None
-    assert found.zones[MOVED].whole.file == "other.test"
+    assert found.zones[MOVED].hosted is not None
+    assert found.zones[MOVED].hosted.file == "other.test"
     assert found.zones[MOVED].contents.is_partial != is_kept
     assert (MOVED in zones.held) == is_kept
     assert to_refetch <= {MOVED}

@@ -3,7 +3,7 @@
 from dataclasses import replace
 
 import pytest
-from support.worlds.wholezones import PLAIN, WHOLE, rrset
+from support.worlds.hosted_zones import HOSTED, PLAIN, rrset
 
 from rrdns.features.secondaries import journals
 from rrdns.features.secondaries.differences import serial_of
@@ -25,7 +25,7 @@ def version(serial: int, *texts: str, is_partial: bool = False) -> Contents:
 
 def zones(**contents: Contents) -> ZoneMap:
     put = {
-        from_text(f"{name}.test."): Zone(from_text(f"{name}.test."), found, WHOLE)
+        from_text(f"{name}.test."): Zone(from_text(f"{name}.test."), found, HOSTED)
         for name, found in contents.items()
     }
     return ZoneMap({}).changed(put)
@@ -33,7 +33,7 @@ def zones(**contents: Contents) -> ZoneMap:
 
 def changed(old: ZoneMap, apex: Name, contents: Contents) -> ZoneMap:
     """Return a copy of `old` in which the zone at `apex` has these contents."""
-    return old.changed({apex: Zone(apex, contents, WHOLE)})
+    return old.changed({apex: Zone(apex, contents, HOSTED)})
 
 
 def test_a_journal_has_the_changes() -> None:
@@ -53,7 +53,7 @@ def test_a_journal_has_the_changes() -> None:
 
 def test_a_change_invisible_to_secondaries_is_not_journaled() -> None:
     known = noted({}, zones(shop=version(1)), zones(shop=version(2, "a")))
-    other = ZoneMap({}).changed({SHOP: Zone(SHOP, version(2, "a"), replace(WHOLE, file="other"))})
+    other = ZoneMap({}).changed({SHOP: Zone(SHOP, version(2, "a"), replace(HOSTED, file="other"))})
     assert noted(known, zones(shop=version(2, "a")), other) is known
     assert noted(known, zones(shop=version(2)), zones(other=version(2))) is known
     for pair in ((False, True), (True, False)):

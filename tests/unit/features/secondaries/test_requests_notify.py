@@ -26,7 +26,7 @@ STRANGER = TsigKey(from_text("stranger"), "hmac-sha256", b"0123456789abcdef")
 def _world() -> Snapshot:
     """Return a snapshot in which example.com and a catalog zone come from a primary."""
     snapshot = world(catalog=None)
-    zone = replace(snapshot.zones[APEX], whole=HostedZoneInfo("default", "panel", {}))
+    zone = replace(snapshot.zones[APEX], hosted=HostedZoneInfo("default", "panel", {}))
     feeds = (
         PrimarySource("panel", "default", (Primary(ADDRESS, 53, FLEET),), (), (APEX,)),
         PrimarySource("catalog", "default", (Primary("192.0.2.99"),), (), catalog=CATALOG),

@@ -68,7 +68,7 @@ async def test_changed_files_cost_their_changed_lines(
 async def test_a_changed_zone_file_is_read_alone(
     stage: Stage, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
-    if find_spec("rrdns.features.whole_zones._fast_reader") is None:
+    if find_spec("rrdns.features.hosted_zones._fast_reader") is None:
         missing("_plainzones is not built: RRDNS_NATIVE=require pip install -e .")
     head = "@ 60 IN SOA ns.panel.test. root.panel.test. 7 7200 900 1209600 300\n@ 60 NS ns.test.\n"
     zone = stage.path.parent / "shop.test.zone"

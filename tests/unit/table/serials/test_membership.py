@@ -68,9 +68,9 @@ def test_a_domain_may_also_have_a_zone_from_a_catalog() -> None:
     feed = PrimarySource("panel", "wild", (), (), (), from_text("catalog.test"))
     intake = PrimarySettings((feed,))
     other = next(iter(CONFIG.zones.values()))
-    whole = Zone(WILD, with_serial(other.contents, 77), HostedZoneInfo("wild", "panel", {}))
+    hosted = Zone(WILD, with_serial(other.contents, 77), HostedZoneInfo("wild", "panel", {}))
     listed = replace(CONFIG, intake=intake)
-    both = replace(listed, zones={**CONFIG.zones, WILD: whole})
+    both = replace(listed, zones={**CONFIG.zones, WILD: hosted})
     alone = replace(
         both, domains=with_domains("customer.test, sub.example.com", "new.test").domains
     )
@@ -93,7 +93,7 @@ def test_a_domain_may_also_have_a_zone_from_a_catalog() -> None:
     found = membership(SERVED, with_domains("one.test, two.test", "wild.test"), {one: 9, two: 9})
     assert found.profiles == {"default": 9}
     assert membership(SERVED, both, {WILD: 3}).zones[WILD] != 3
-    fresh = replace(CONFIG, zones={**CONFIG.zones, one: replace(whole, apex=one)})
+    fresh = replace(CONFIG, zones={**CONFIG.zones, one: replace(hosted, apex=one)})
     assert membership(SERVED, fresh, {one: 4}).zones == {one: 4}
     # A name that is both a zone and a listed domain appears in the catalog only once.
     names = list(catalog.listed(both.zones, both.domains))
