@@ -4,6 +4,8 @@ import re
 from collections.abc import Iterable, Iterator, Sequence
 from html import escape
 
+# The most rows of one kind, because browsers fetch the page every few seconds.
+MAX_ROWS = 500
 # A mail server's reply may have a stray backtick, which must not pair with one of ours.
 _CODE = re.compile(r"`([^`]*[^`\s])`")
 
