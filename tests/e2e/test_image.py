@@ -1,6 +1,7 @@
 """Builds the Dockerfile, and runs the image as its opening comment describes."""
 
 import os
+import re
 import shlex
 import shutil
 import signal
@@ -109,6 +110,9 @@ def test_the_image_answers_fails_over_and_keeps_its_state(buildah: Buildah, tmp_
         # The extras are installed, and the compiler was left in the build stage.
         network.run(*inside, "python", "-c", "import aetcd, apprise, psycopg, pymysql, sqlalchemy")
         network.run(*inside, "sh", "-c", "! command -v gcc")
+        assert network.run(*inside, "id", "-g", "rrdns") == "10053\n"
+        imports = network.run(*inside, "sh", "-c", "python -v -c 'import urllib.request' 2>&1")
+        assert re.search(r"code object from '.*/urllib/__pycache__/request", imports)
 
         with background(serve, tmp_path / "first.log") as engine:
             engine.wait_for_output("ready listen=")
