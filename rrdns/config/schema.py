@@ -51,9 +51,9 @@ from rrdns.features.hosted_zones.schema import MX_OF_APEX, PARTS, RECORDS
 from rrdns.features.peers.schema import PeersModel
 from rrdns.features.secondaries.schema import AcmeModel, PrimaryModel, TransfersModel
 from rrdns.model import settings
+from rrdns.model.default_paths import DEFAULT_CONTROL, DEFAULT_STATE_DIRECTORY
 from rrdns.model.endpoints import Endpoint
 from rrdns.model.hosts import Host, MinHealthy, Policy
-from rrdns.model.settings import DEFAULT_CONTROL, DEFAULT_STATE_DIRECTORY
 from rrdns.model.targets import Check, Dane, ProbeSettings, ProxyProtocol
 
 DEFAULT_LISTEN = (Endpoint("0.0.0.0", 53, default=True), Endpoint("::", 53, default=True))  # noqa: S104

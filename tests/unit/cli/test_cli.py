@@ -12,7 +12,7 @@ from support.stages.verbs import Rrdns
 from rrdns import __version__, cli
 from rrdns.cli import SUBCOMMANDS
 from rrdns.process.version import version
-from rrdns.server.implementations import available
+from rrdns.server.extensions import available
 
 
 def test_version(rrdns: Rrdns) -> None:

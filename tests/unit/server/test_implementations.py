@@ -11,7 +11,8 @@ from support.worlds.tables import snapshot_of
 
 from rrdns.model.errors import StartError
 from rrdns.server import implementations as kinds
-from rrdns.server.implementations import NativeKind, PythonKind, available, choose
+from rrdns.server.extensions import available
+from rrdns.server.implementations import NativeKind, PythonKind, choose
 from rrdns.table.compiler import compile_table
 
 

@@ -16,8 +16,7 @@ from support.worlds.tables import CONFIGURATION, configure, first_address
 from rrdns.model.endpoints import Endpoint
 from rrdns.model.errors import StartError
 from rrdns.model.names import Name, from_text
-from rrdns.server import implementations as kinds
-from rrdns.server import udp
+from rrdns.server import extensions, udp
 from rrdns.service import answers
 from rrdns.service.answers import Answers
 from rrdns.service.publisher import Publisher
@@ -141,7 +140,7 @@ async def test_a_secondary_may_have_many_connections(stage: Stage) -> None:
 
 
 def test_a_missing_executor_is_reported(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(kinds, "_EXTENSIONS", ("rrdns.executor.missing",))
+    monkeypatch.setattr(extensions, "_EXTENSIONS", ("rrdns.executor.missing",))
     text = CONFIGURATION.replace("server: {", "server: {executor: native, ")
     with pytest.raises(StartError, match="the C extension is not available"):
         Answers(Publisher(configure(text)), lambda: None)

@@ -14,7 +14,8 @@ from support.worlds.tables import rcode
 from rrdns.model.endpoints import Endpoint
 from rrdns.model.errors import StartError
 from rrdns.model.index import targets_of
-from rrdns.server.implementations import available, cores
+from rrdns.server.extensions import available
+from rrdns.server.implementations import cores
 from rrdns.server.udp import UdpLoop
 from rrdns.service import answers
 from rrdns.service.service import serve

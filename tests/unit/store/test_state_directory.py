@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from rrdns.model.settings import DEFAULT_STATE_DIRECTORY
+from rrdns.model.default_paths import DEFAULT_STATE_DIRECTORY
 from rrdns.store.state_directory import held, open_directory, unwritable_message
 
 
