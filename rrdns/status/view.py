@@ -1,6 +1,6 @@
-"""The View, a snapshot of the server's state from which every page is built.
+"""The View, a snapshot of the server's state from which every report is built.
 
-This module has only frozen data, and pure functions that several pages need.
+This module has only frozen data, and pure functions that several reports need.
 """
 
 from collections.abc import Callable, Iterator, Mapping, Sequence

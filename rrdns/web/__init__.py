@@ -1,5 +1,5 @@
-"""HTTP: metrics, health, the status page and the API with its commands.
+"""HTTP: connections, routes, the status page and the exposition of metrics.
 
-This package keeps no server state: each request reads a View, a snapshot of that state. Commands
-that change the server call the Backend, which `service/` implements.
+This package keeps no server state: each request reads a View, and `status/` says what that means.
+Commands that change the server call the Backend, which `service/` implements.
 """
