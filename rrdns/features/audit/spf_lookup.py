@@ -1,6 +1,7 @@
 """Resolves a domain's SPF record and its includes, as a receiving mail server would."""
 
 from collections.abc import Collection, Iterable, Sequence
+from dataclasses import replace
 from functools import partial
 from ipaddress import ip_address
 
@@ -47,6 +48,24 @@ class SpfReader:
         own = spf_records(published) or meant_as_spf(published)
         if not own:
             return None
+        asked, passing, passes_all, mistakes = await self._follow_includes(own, domain)
+        mistakes += await self._miscounts(asked, domain, exchanges)
+        names = frozenset(each.name for each in asked if each.passes and each.rrtype == TXT)
+        spf = SpfRecord(" and ".join(own), names, lookups=len(asked), passes_all=passes_all)
+        if mistakes:
+            return replace(spf, mistake=mistakes[0])
+        if self._include in names:
+            return replace(spf, blocks_ours=await self._blocking_term(passing, rotating))
+        return replace(spf, allows_ours=await self._allows_ours(own[0], domain, rotating))
+
+    async def _follow_includes(
+        self, own: Sequence[str], domain: Name
+    ) -> tuple[list[Term], list[tuple[Name, str]], str, list[str]]:
+        """Follow the includes and redirects of a domain's `own` records, up to the lookup limit.
+
+        Returns the terms that need a lookup, the records that can yield a pass with their owners,
+        the term that lets anyone send (or ""), and the mistakes.
+        """
         mistakes, passes_all = [], ""
         if len(own) > 1:
             mistakes.append(f"there are {len(own)} records; put all their terms into one")
@@ -78,21 +97,8 @@ class SpfReader:
             mistakes.append(
                 f"it needs more than {MAX_LOOKUPS} DNS lookups; remove what is not used"
             )
-        mistakes += await self._miscounts(asked, domain, exchanges)
-        names = frozenset(each.name for each in asked if each.passes and each.rrtype == TXT)
         passing = [(owner, record) for owner, record, passes, _ in waiting if passes]
-        needs_proof = not mistakes and self._include not in names
-        return SpfRecord(
-            text=" and ".join(own),
-            names=names,
-            lookups=len(asked),
-            mistake=next(iter(mistakes), ""),
-            passes_all=passes_all,
-            allows_ours=needs_proof and await self._allows_ours(own[0], domain, rotating),
-            blocks_ours=await self._blocking_term(passing, rotating)
-            if not mistakes and self._include in names
-            else "",
-        )
+        return asked, passing, passes_all, mistakes
 
     async def _blocking_term(
         self, records: Sequence[tuple[Name, str]], rotating: Collection[Name]
