@@ -69,6 +69,18 @@ def what_else(data: bytes) -> str | None:
 
 def recognize(data: bytes) -> Columns | str | None:
     """Return the columns of an invalid domain list, or else a message that names its format."""
+    if message := _file_format(data):
+        return message
+    head = data[:_SAMPLE_BYTES]
+    lines = [line.partition(b"#")[0].strip() for line in re.split(rb"[\r\n]+", head)]
+    lines = [line for line in lines if line]
+    # Only the start of the file was examined, so its last line may be incomplete.
+    lines = lines[:-1] if len(data) > _SAMPLE_BYTES and len(lines) > 1 else lines
+    return _wrong_layout(lines) or _columns(lines)
+
+
+def _file_format(data: bytes) -> str | None:
+    """Return a message if the file is binary, JSON, markup or form data."""
     for beginning, kind in _BEGINNINGS:
         if data.startswith(beginning):
             return f"this is {kind}"
@@ -89,10 +101,11 @@ def recognize(data: bytes) -> Columns | str | None:
             "this is URL-encoded form data, but a list needs one domain per line: request JSON"
             " instead"
         )
-    lines = [line.partition(b"#")[0].strip() for line in re.split(rb"[\r\n]+", head)]
-    lines = [line for line in lines if line]
-    # Only the start of the file was examined, so its last line may be incomplete.
-    lines = lines[:-1] if len(data) > _SAMPLE_BYTES and len(lines) > 1 else lines
+    return None
+
+
+def _wrong_layout(lines: list[bytes]) -> str | None:
+    """Return a message if the names are inside borders, in quotes, or all on one line."""
     if any(_RULE.fullmatch(line) for line in lines):
         return (
             "this is a formatted table with borders: export only the names, as psql -At and mysql"
@@ -106,6 +119,11 @@ def recognize(data: bytes) -> Columns | str | None:
         names = _NAME.findall(lines[0])
         if len(names) > 1 and 2 * len(b"".join(names)) > len(lines[0]):
             return "all names are on one line: write one domain per line"
+    return None
+
+
+def _columns(lines: list[bytes]) -> Columns | None:
+    """Return the columns of a table, or None if no separator on most lines indicates one."""
     common = [each for each in _SEPARATORS if 2 * sum(each in line for line in lines) > len(lines)]
     advice = next(filter(None, (_table(lines, separator) for separator in common)), None)
     if advice is None and len(lines) > 1 and common and common[0] in _OF_TABLES:
