@@ -251,13 +251,14 @@ class DomainSender:
             if (await peer.send({**_PROBE, "profile": profile})).get("refusals"):
                 lacks.add(profile)
         ready = {name: profile for name, profile in still.items() if profile.name not in lacks}
-        times = {}
-        # Release 0.9.0 does not tell its time. The reply's delay can only make a change look older.
-        if (there := (await peer.send(_PROBE)).get("time")) is not None:
-            offset = there - time.monotonic()
-            for name in ready:
-                here, heard = missed[name]
-                times[name] = max(here + offset, heard.get(peer.instance, -inf))
+        if (there := (await peer.send(_PROBE)).get("time")) is None:
+            # The probe has failed. Without their times, the changes could undo later ones.
+            return lacks
+        # The reply's delay can only make a change look older.
+        offset, times = there - time.monotonic(), {}
+        for name in ready:
+            here, heard = missed[name]
+            times[name] = max(here + offset, heard.get(peer.instance, -inf))
         by = self._servers.instance
         await _send_to(peer, await asyncio.to_thread(_requests, ready.items(), times, by=by))
         if peer.error is None:
@@ -278,7 +279,6 @@ def _requests(
     groups: defaultdict[tuple[str | None, str], list[str]] = defaultdict(list)
     for name, profile in changes:
         word = to_bare_text(name) + (f"@{times[name]:.4f}" if name in times else "")
-        # Release 0.9.0 would remove any of the `names`, but it ignores this other key.
         key = "shared" if name in shared else "names"
         groups[None if profile is None else profile.name, key].append(word)
     requests: list[Message] = []

@@ -48,20 +48,6 @@ async def test_simultaneous_changes_keep_their_order_and_do_not_deadlock(pair):
     assert added_to(one) == added_to(two) == {from_text("a.test")}
 
 
-async def test_release_0_9_0_ignores_a_shared_removal(pair, monkeypatch):
-    one, two = pair
-    await one.domains.add(["customer.test", "a.test"], None)
-    receive = domain_receiver.DomainReceiver.receive
-    monkeypatch.setattr(
-        domain_receiver.DomainReceiver,
-        "receive",
-        lambda self, request: receive(self, {**request, "shared": ""}),
-    )
-    (peer,) = (await one.domains.remove(["customer.test", "a.test"])).peers
-    assert added_to(two) == {from_text("customer.test")}
-    assert peer["error"].endswith("once another of its lists has customer.test")
-
-
 async def test_a_peer_that_missed_a_shared_removal_must_run_it_itself(stages, pair, network):
     await pair[0].domains.add(["customer.test"], None)
     network.down.add(stages[1].port)
@@ -221,14 +207,35 @@ async def test_a_confirmed_change_cancels_the_missed_one(stages, pair):
     assert [[*each] for each in sender_of(pair[0])._missed.values()] == [[from_text("b.test")]]
 
 
-async def test_release_0_9_0_gets_missed_names_without_times(stages, pair, network, monkeypatch):
-    receive = AsyncMock(side_effect=lambda _: {"warnings": []})
-    monkeypatch.setattr(domain_receiver.DomainReceiver, "receive", receive)
+@pytest.mark.parametrize(
+    "failure", [protocol.NoReplyError("lost"), {"refusals": ["a reload"], "lacks": [None]}]
+)
+async def test_missed_names_wait_until_the_peer_tells_its_time(
+    stages, pair, network, monkeypatch, failure
+):
     network.down.add(stages[1].port)
-    await pair[0].domains.add(["a.test"], None)
+    await pair[0].domains.add(["a.test"], "default")
+    requests, call = [], protocol.PeerClient.call
+
+    async def fail_once(client, request):
+        requests.append(request)
+        # The question for the time follows that for the profile.
+        if any(each.get("profile") for each in requests[:-1]):
+            monkeypatch.setattr(protocol.PeerClient, "call", record)
+            return await AsyncMock(side_effect=[failure])()
+        return await call(client, request)
+
+    async def record(client, request):
+        requests.append(request)
+        return await call(client, request)
+
+    monkeypatch.setattr(protocol.PeerClient, "call", fail_once)
     network.down.clear()
     await caught_up(pair[0])
-    assert receive.call_args.args[0]["names"] == "a.test"
+    assert protocol.PeerClient.call is record
+    (names_sent,) = (each["names"] for each in requests if each.get("names"))
+    assert names_sent.startswith("a.test@")
+    assert profiles_of(pair[1]) == {"a.test": "default"}
 
 
 async def test_old_changes_are_forgotten_unless_a_peer_is_behind():
