@@ -14,7 +14,6 @@ import yaml
 from support.machines.programs import require_program
 from support.servers.go_live import RESOLVER, SERVERS, list_lengths, next_steps
 from support.servers.mx_zone import (
-    CUSTOMERS,
     LIVE_ZONE,
     PAGE,
     PREPARED_ZONE,
@@ -29,11 +28,14 @@ from support.servers.small_internet import HOSTER
 from support.waiting import until
 from support.wire.metrics_page import samples_of
 
+from tools.fences import manual
+
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(900)]
 
 KEYS = "var/lib/private/rrdns/keys"
 CUSTOMER = ("customer.test", "MX")
 HOSTS = [f"mx{number}.example.com" for number in (1, 2, 3, 4)]
+CUSTOMER_MX = [f"{n}0 {host}." for n, host in enumerate(HOSTS, 1)]
 NEW_NAMES = [
     *((name, "A") for name in (*HOSTS, "ns1.example.com", "ns2.example.com")),
     *((f"{label}example.com", "MX") for label in ("", "monitor.", "check.")),
@@ -127,7 +129,7 @@ async def recover_from_rollover(zone, retired):
 async def assert_serves_customer(site):
     await asyncio.to_thread(site.resolver.flush)
     reply = await asyncio.to_thread(site.resolver.ask, *CUSTOMER)
-    assert sorted(reply.values) == [f"{n}0 {host}." for n, host in enumerate(HOSTS, 1)]
+    assert sorted(reply.values) == CUSTOMER_MX
 
 
 async def comment_out(site, key):
@@ -287,6 +289,21 @@ async def switch_and_drain(zone):
     await site.servers[0].run(*undrain.split())
 
 
+async def add_first_customer(zone):
+    """Follow the steps of docs/domains.md, from the configuration to the delegation."""
+    site = zone.site
+    for server in site.servers:
+        server.config = yaml.safe_load(manual("domains.md", "profiles:")) | server.config
+        await server.reload()
+    add, *queries = map(str.split, manual("domains.md", "rrdns domain add").splitlines())
+    await site.servers[0].run(*add[1:])
+    for query in queries:
+        printed = await asyncio.to_thread(site.spare.inside.run, *query)
+        assert sorted(printed.splitlines()) == CUSTOMER_MX
+    await zone.register_customers(customer("customer.test"))
+    await assert_serves_customer(site)
+
+
 async def take_next_steps(zone, names):
     """Add test messages, notifications and a customer's domain."""
     site = zone.site
@@ -295,7 +312,7 @@ async def take_next_steps(zone, names):
         await server.reload()
     await assert_resolves(site, is_secure=False, names=names)
     # This network has no notification relay, so only the tests' own channel remains.
-    settings = CUSTOMERS | yaml.safe_load(zone.text) | next_steps() | {"alerts": {}}
+    settings = yaml.safe_load(zone.text) | next_steps() | {"alerts": {}}
     zone.configure(yaml.safe_dump(settings))
     for server in site.servers:
         server.path.write_text(json.dumps(server.config))
@@ -307,8 +324,7 @@ async def take_next_steps(zone, names):
         await server.run("alerts", "--test")
         assert len(server.pages) == 1
         (server.root / "pages").write_text("")
-    await zone.register_customers(customer("customer.test"))
-    await assert_serves_customer(site)
+    await add_first_customer(zone)
 
 
 async def test_a_live_zone_goes_live_with_the_default_checks(tmp_path):
