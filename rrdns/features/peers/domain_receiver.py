@@ -12,7 +12,8 @@ import time
 from collections.abc import Mapping
 from typing import Final
 
-from rrdns.features.peers.protocol import Message, PeerError
+from rrdns.features.peers.messages import DomainsPart, PeerReply
+from rrdns.features.peers.protocol import PeerError
 from rrdns.model.abridged import abridged
 from rrdns.model.errors import ConflictingChangeError, RrdnsError
 from rrdns.model.names import Name, from_text
@@ -36,21 +37,24 @@ class DomainReceiver:
         # The last time that each run of a peer has told. `_Made` keeps old versions of this.
         self.heard: Mapping[str, float] = {}
 
-    async def receive(self, request: Message) -> Message:
+    async def receive(self, request: DomainsPart) -> PeerReply:
         """Take a part; the last one gets the result. A refusal does not stop the other writes."""
-        token, names, reply = request["token"], request["names"].split(), {}
+        token, offered = request["token"], request["names"].split()
+        # Probes and missed changes have no time.
         if "time" in request:
             self.heard = {**self.heard, request["by"]: float(request["time"])}
-        if request.get("only_new"):
-            reply["changed"] = names = [name for name in names if not self._keeps(from_text(name))]
-        if shared := request.get("shared", "").split():
-            reply["changed"] = names = [name for name in shared if self._is_spare(from_text(name))]
-        self._parts.setdefault(token, []).append(names)
+        only_new: bool = request.get("only_new", False)
+        wanted = [name for name in offered if not (only_new and self._keeps(from_text(name)))]
+        shared = request.get("shared", "").split()
+        taken = [name for name in shared if self._is_spare(from_text(name))] if shared else wanted
+        reply: PeerReply = {"changed": taken} if shared or only_new else {}
+        self._parts.setdefault(token, []).append(taken)
         if len(self._parts[token]) < request["parts"]:
             asyncio.get_running_loop().call_later(_PARTS_SECONDS, self._parts.pop, token, None)
             return reply
         words = [word.partition("@") for part in self._parts.pop(token) for word in part]
-        names, profile, sent = [word[0] for word in words], request["profile"], request["ticket"][1]
+        names = [name for name, _, _ in words]
+        profile, sent = request["profile"], request["ticket"][1]
         now = Stamp(sent, sent, request.get("by"))
         late = {from_text(name): now._replace(made=float(at)) for name, _, at in words if at}
         change = self._domains.api.change_here(names, profile, lambda name: late.get(name, now))

@@ -14,12 +14,18 @@ from collections.abc import Iterable, Mapping, Sequence, Set
 from dataclasses import dataclass, field, replace
 from itertools import batched, chain
 from math import inf
-from typing import Final, NamedTuple
+from typing import Final, NamedTuple, cast
 
 from rrdns.config.lists.name_validation import ListChange
 from rrdns.features.peers.domain_receiver import DomainReceiver
+from rrdns.features.peers.messages import (
+    DomainOptions,
+    DomainsPart,
+    Hello,
+    PeerReply,
+    with_defaults,
+)
 from rrdns.features.peers.model import PEERS
-from rrdns.features.peers.protocol import Message
 from rrdns.features.peers.servers import Server, Servers, is_secondary, report
 from rrdns.model.abridged import some_domains
 from rrdns.model.domains import NO_DOMAINS
@@ -51,9 +57,9 @@ _AT_ONCE: Final = 16
 # The pauses between the probes of a peer that is silent, and of one that replies with an error.
 _SILENT_SECONDS: Final = 0.5
 _FAILING_SECONDS: Final = 5.0
-_HELLO: Final = {"op": "hello"}
+_HELLO: Final = Hello(op="hello")
 # Unlike a greeting, this also fails while the peer cannot change its list.
-_PROBE: Final = {"op": "domains", "profile": None, "token": "", "parts": 1, "names": ""}
+_PROBE: Final = DomainsPart(op="domains", profile=None, token="", parts=1, names="")
 _LATER: Final = "an addition is sent once that is fixed, unless this server restarts first"
 _REPEAT: Final = (
     "repeat a removal once that is fixed, without --profile, unless the domain was added again"
@@ -138,7 +144,7 @@ class DomainSender:
         done = _report(peers)
         if done["changed"]:
             done["warnings"].append(_REVIVED)
-        return {**done, "added": {peer.name: peer.reply["changed"] for peer in peers}}
+        return {**done, "added": {peer.name: _changed(peer.reply) for peer in peers}}
 
     async def forget_changes(self) -> None:
         """Drop the stamps of old changes now and then, unless a peer is behind."""
@@ -162,8 +168,8 @@ class DomainSender:
         *,
         only_new: bool = False,
     ) -> list[Server]:
-        more = {"by": self._servers.instance, "time": time.monotonic(), "only_new": only_new}
-        requests = await asyncio.to_thread(_requests, changes, {}, shared, **more)
+        options = DomainOptions(by=self._servers.instance, time=time.monotonic(), only_new=only_new)
+        requests = await asyncio.to_thread(_requests, changes, {}, shared, options)
         _, *peers = await self._servers.greet(_HELLO, self._silent)
         await asyncio.gather(*(_send_to(peer, requests) for peer in peers))
         return peers
@@ -203,7 +209,7 @@ class DomainSender:
                 advice = {_REPEAT if profile is None else _LATER for profile in others}
                 peer.error = "; ".join([peer.error, *sorted(advice)])
         for peer in counted:
-            removed = () if peer in failed else peer.reply["changed"]
+            removed = () if peer in failed else _changed(peer.reply)
             if len(removed) < len(shared):
                 left = shared - {*map(from_text, removed)}
                 errors = [peer.error] if peer.error else peer.reply["refusals"]
@@ -248,10 +254,10 @@ class DomainSender:
         still = await asyncio.to_thread(lambda: {n: entries[n] for n in missed if n in entries})
         lacks = set()
         for profile in {each.name for each in still.values()}:
-            if (await peer.send({**_PROBE, "profile": profile})).get("refusals"):
+            if (await peer.send({**_PROBE, "profile": profile}))["refusals"]:
                 lacks.add(profile)
         ready = {name: profile for name, profile in still.items() if profile.name not in lacks}
-        if (there := (await peer.send(_PROBE)).get("time")) is None:
+        if (there := (await peer.send(_PROBE))["time"]) is None:
             # The probe has failed. Without their times, the changes could undo later ones.
             return lacks
         # The reply's delay can only make a change look older.
@@ -259,8 +265,9 @@ class DomainSender:
         for name in ready:
             here, heard = missed[name]
             times[name] = max(here + offset, heard.get(peer.instance, -inf))
-        by = self._servers.instance
-        await _send_to(peer, await asyncio.to_thread(_requests, ready.items(), times, by=by))
+        options = DomainOptions(by=self._servers.instance)
+        requests = await asyncio.to_thread(_requests, ready.items(), times, frozenset(), options)
+        await _send_to(peer, requests)
         if peer.error is None:
             self._log_missed(peer.name, removed := missed.keys() - still.keys())
             for name in chain(ready, removed):
@@ -273,31 +280,46 @@ class DomainSender:
 def _requests(
     changes: Iterable[tuple[Name, Profile | None]],
     times: Mapping[Name, float],
-    shared: Set[Name] = frozenset(),
-    **more: object,
-) -> list[Message]:
-    groups: defaultdict[tuple[str | None, str], list[str]] = defaultdict(list)
+    shared: Set[Name],
+    options: DomainOptions,
+) -> list[DomainsPart]:
+    groups: defaultdict[tuple[str | None, bool], list[str]] = defaultdict(list)
     for name, profile in changes:
         word = to_bare_text(name) + (f"@{times[name]:.4f}" if name in times else "")
-        key = "shared" if name in shared else "names"
-        groups[None if profile is None else profile.name, key].append(word)
-    requests: list[Message] = []
-    for (profile_name, key), names in groups.items():
+        groups[None if profile is None else profile.name, name in shared].append(word)
+    requests: list[DomainsPart] = []
+    for (profile_name, is_shared), names in groups.items():
         for some in batched(_PART.findall(" ".join(names)), _PARTS_PER_WRITE):
-            token = secrets.token_hex(16)
-            write = {"op": "domains", "profile": profile_name, "token": token, "parts": len(some)}
-            requests += ({**write, **more, "names": "", key: one} for one in some)
+            write: DomainsPart = {
+                "op": "domains",
+                "profile": profile_name,
+                "token": secrets.token_hex(16),
+                "parts": len(some),
+                **options,
+                "names": "",
+            }
+            if is_shared:
+                requests += ({**write, "shared": one} for one in some)
+            else:
+                requests += ({**write, "names": one} for one in some)
     return requests
 
 
-async def _send_to(peer: Server, requests: Sequence[Message]) -> None:
+async def _send_to(peer: Server, requests: Sequence[DomainsPart]) -> None:
     """Send the requests, and merge the replies in `peer.reply`."""
-    merged: Message = {"changed": [], "refusals": [], "warnings": [], "lacks": []}
+    merged = with_defaults({})
     for some in batched(requests, _AT_ONCE):
         for reply in await asyncio.gather(*map(peer.send, some)):
-            for key, entries in merged.items():
-                entries += reply.get(key, ())
+            _changed(merged).extend(_changed(reply))
+            merged["refusals"] += reply["refusals"]
+            merged["warnings"] += reply["warnings"]
+            merged["lacks"] += reply["lacks"]
     peer.reply = merged
+
+
+def _changed(reply: PeerReply) -> list[str]:
+    """Return the names that a reply to a `DomainsPart` lists as changed."""
+    return cast("list[str]", reply["changed"])
 
 
 def _report(peers: Sequence[Server]) -> Report:

@@ -11,8 +11,9 @@ from rrdns.dns.options import Asker
 from rrdns.dns.query import Query
 from rrdns.dns.responder import encode_response
 from rrdns.dns.tsig import Chain, check, refuse
+from rrdns.features.peers.messages import PeerReply
 from rrdns.features.peers.model import PEERS
-from rrdns.features.peers.protocol import Message, PeerError, decode_request, encode_reply, tsig_key
+from rrdns.features.peers.protocol import PeerError, decode_request, encode_reply, tsig_key
 from rrdns.features.peers.servers import Call
 from rrdns.features.peers.tickets import Tickets
 from rrdns.model.rrtypes import FORMERR, NOTAUTH, REFUSED
@@ -74,7 +75,7 @@ class PeerListener:
 
         self._loop.call_soon_threadsafe(begin)
 
-    async def _carry_out(self, query: Query) -> Message:
+    async def _carry_out(self, query: Query) -> PeerReply:
         try:
             request = decode_request(query)
             if request.get("op") not in _READ_ONLY and not self._tickets.redeem(
