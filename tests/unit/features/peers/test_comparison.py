@@ -14,9 +14,13 @@ from rrdns.dns.client.replies import Record, Reply
 from rrdns.features.peers.comparison import (
     NO_ANSWER,
     AnswerSet,
+    Aspect,
+    Item,
     Question,
+    address_items,
     answer_set,
     in_words,
+    is_refusal,
     local_answer,
     peer_answers,
     questions,
@@ -28,6 +32,7 @@ from rrdns.model.snapshot import Snapshot
 from rrdns.selection.snapshot import make_snapshot
 
 NODES = "{" + ", ".join(f"filter{n}: {{primary: 192.0.2.{n}}}" for n in range(1, 13)) + "}"
+REFUSAL = AnswerSet({Item(Aspect.ERROR, "REFUSED")})
 SEEDS = random.Random(1)
 TEXT = f"""\
 nodes: {NODES}
@@ -67,16 +72,16 @@ async def test_records_missing_on_a_peer_are_described(tmp_path: Path) -> None:
     host, domain = Question(Kind.HOST, b"\3mx1\7example\3com\0", A), named(list(asked), Kind.DOMAIN)
     async with answering(snapshot(tmp_path, text)) as other:
         there = await peer_answers(other.endpoint, asked, here)
-        assert local_answer(here, host) - there[host] == {"192.0.2.12"}
+        assert local_answer(here, host) - there[host] == address_items(["192.0.2.12"])
         assert in_words(local_answer(here, domain[0]), there[domain[0]]) == (
             "10 mx1.example.com.",
             "REFUSED",
         )
-        assert there[domain[0]] == {"REFUSED"}
+        assert there[domain[0]] == REFUSAL
         other.snapshot = replace(here, zones={})
         zone = Question(Kind.ZONE, b"\7example\3com\0", SOA)
-        assert (await peer_answers(other.endpoint, [zone], here))[zone] == {"REFUSED"}
-        assert in_words(local_answer(here, zone), AnswerSet({"REFUSED"})) == ("the zone", "REFUSED")
+        assert (await peer_answers(other.endpoint, [zone], here))[zone] == REFUSAL
+        assert in_words(local_answer(here, zone), REFUSAL) == ("the zone", "REFUSED")
 
 
 @pytest.mark.parametrize(
@@ -128,7 +133,16 @@ def test_the_letter_case_of_names_makes_no_difference() -> None:
         answer_set(Reply(NOERROR, [Record(b"\1s\0", srv, 60, bytes(6) + name)], []), question)
         for name in (b"\1A\0", b"\1a\0")
     ]
-    assert texts[0] == texts[1] == {"SRV 0 0 0 a.", "TTL 60"}
+    assert texts[0] == texts[1] == {Item(Aspect.OTHER, "SRV 0 0 0 a."), Item(Aspect.TTL, "TTL 60")}
+
+
+def test_an_error_or_a_missing_zone_is_a_refusal() -> None:
+    zone, host = Question(Kind.ZONE, b"\1s\0", SOA), Question(Kind.HOST, b"\1s\0", A)
+    assert is_refusal(REFUSAL)
+    assert is_refusal(answer_set(Reply(NOERROR, [], []), zone))
+    assert not is_refusal(answer_set(Reply(NOERROR, [], []), host))
+    assert not is_refusal(address_items(["192.0.2.1"]))
+    assert not is_refusal(NO_ANSWER)
 
 
 def test_signatures_that_do_not_hold_now_are_reported() -> None:
@@ -170,7 +184,7 @@ async def test_a_host_that_is_gone_on_both_servers_is_no_difference(tmp_path: Pa
     gone = next(each for each in questions(before, ()) if each.kind is Kind.HOST)
     async with answering(now) as other:
         there = await peer_answers(other.endpoint, [gone], now)
-    assert there[gone] == local_answer(now, gone) == {"NXDOMAIN"}
+    assert there[gone] == local_answer(now, gone) == {Item(Aspect.ERROR, "NXDOMAIN")}
 
 
 def test_the_mx_records_of_a_profiles_subdomain_are_compared(tmp_path: Path) -> None:

@@ -62,7 +62,7 @@ zones:
 async def _difference(here, there) -> set[str]:
     async with answering(there) as other:
         answers = await peer_answers(other.endpoint, [HOST], here)
-    return local_answer(here, HOST) ^ answers[HOST]
+    return {item.text for item in local_answer(here, HOST) ^ answers[HOST]}
 
 
 @pytest.mark.parametrize("policy", ["round-robin", "random", "weighted", "proportional"])

@@ -10,7 +10,7 @@ from support.servers.answering import answering
 from support.worlds.configurations import FILTERED, load_text
 
 from rrdns.features.peers import watch as otherwatch
-from rrdns.features.peers.comparison import AnswerSet, Question
+from rrdns.features.peers.comparison import AnswerSet, Aspect, Item, Question, address_items
 from rrdns.features.peers.model import Difference, Kind, PeerState
 from rrdns.features.peers.watch import OpenDifference, PeerWatch
 from rrdns.model.names import from_text
@@ -33,7 +33,7 @@ async def test_a_difference_counts_after_its_time_and_ends(
     async with answering(snapshot(tmp_path, FILTERED.replace("2.11", "2.12"))) as other:
 
         def wait(difference: OpenDifference) -> float:
-            assert difference.here == {"192.0.2.11"}
+            assert difference.here == address_items(["192.0.2.11"])
             return patience
 
         watch = PeerWatch(other.endpoint, lambda: here, wait)
@@ -115,19 +115,22 @@ async def test_each_address_has_a_time_of_its_own(
         assert again.state.about == ("192.0.2.11", "192.0.2.12")
 
 
+TTL_30, TTL_60 = Item(Aspect.TTL, "TTL 30"), Item(Aspect.TTL, "TTL 60")
+
+
 @pytest.mark.parametrize(
     ("kind", "here", "there", "about"),
     [
-        (Kind.HOST, {"192.0.2.1", "TTL 60"}, {"TTL 30"}, {"192.0.2.1"}),
-        (Kind.HOST, {"TTL 60"}, {"TTL 30"}, {"hosts"}),
-        (Kind.HOST, {"2001:db8::1"}, {"SERVFAIL"}, {"hosts"}),
-        (Kind.KEY, {"key 1"}, {"key 2"}, {"key of a.test"}),
-        (Kind.ZONE, {"TXT 1.2"}, set(), {"zones"}),
-        (Kind.DOMAIN, set(), {"REFUSED"}, {"domains"}),
+        (Kind.HOST, {Item(Aspect.ADDRESS, "192.0.2.1"), TTL_60}, {TTL_30}, {"192.0.2.1"}),
+        (Kind.HOST, {TTL_60}, {TTL_30}, {"hosts"}),
+        (Kind.HOST, address_items(["2001:db8::1"]), {Item(Aspect.ERROR, "SERVFAIL")}, {"hosts"}),
+        (Kind.KEY, {Item(Aspect.OTHER, "key 1")}, {Item(Aspect.OTHER, "key 2")}, {"key of a.test"}),
+        (Kind.ZONE, {Item(Aspect.OTHER, "TXT 1.2")}, set(), {"zones"}),
+        (Kind.DOMAIN, set(), {Item(Aspect.ERROR, "REFUSED")}, {"domains"}),
     ],
 )
 def test_the_subject_of_a_difference(
-    kind: Kind, here: set[str], there: set[str], about: set[str]
+    kind: Kind, here: set[Item], there: set[Item], about: set[str]
 ) -> None:
     difference = OpenDifference(
         Question(kind, from_text("a.test."), 1), AnswerSet(here), AnswerSet(there), 0.0
@@ -185,7 +188,7 @@ MANY = f"{FILTERED}domains: [{{names: [{', '.join(DOMAINS)}]}}]\n"
 
 
 def _saved(kind, names, rrtype=MX):
-    here, there = AnswerSet({"here"}), AnswerSet({"there"})
+    here, there = AnswerSet({TTL_30}), AnswerSet({TTL_60})
     return [OpenDifference(Question(kind, from_text(n), rrtype), here, there, 0.0) for n in names]
 
 
