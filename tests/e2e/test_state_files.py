@@ -139,7 +139,7 @@ def filled(first_run):
 def with_every_file(filled):
     state = filled.state
     (filled.directory / "zones").mkdir()
-    (filled.directory / "zones/whole.test").write_text(
+    (filled.directory / "zones/hosted.test").write_text(
         "$TTL 60\n@ SOA ns1.example.com. a.example.com. 1 60 60 60 60\n@ NS ns1.example.com.\n"
     )
     # Leave out serials.log: a crash may legitimately truncate it, and unit tests cover damage to

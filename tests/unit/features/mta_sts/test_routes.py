@@ -42,8 +42,8 @@ domains:
   - {zone_files: "*.zone"}
   - {profile: own-mx, zone_files: "*.db"}
 """
-ZONE = """$ORIGIN whole.test.
-@ 60 SOA ns1.example.com. h.whole.test. 1 2 3 4 5
+ZONE = """$ORIGIN hosted.test.
+@ 60 SOA ns1.example.com. h.hosted.test. 1 2 3 4 5
 @ 60 NS ns1.example.com.
 """
 
@@ -53,10 +53,10 @@ def backend(tmp_path):
     customers = tmp_path / "customers.txt"
     customers.write_text("elsewhere.test\nanother.test second\n")
     files = {
-        "whole.test.zone": ZONE,
-        "no-mx.test.db": ZONE.replace("whole", "no-mx"),
-        "other-mx.test.db": ZONE.replace("whole", "other-mx") + "@ 60 MX 1 mail.provider.test.\n",
-        "our-mx.test.db": ZONE.replace("whole", "our-mx") + "@ 60 MX 1 MX1.example.com.\n",
+        "hosted.test.zone": ZONE,
+        "no-mx.test.db": ZONE.replace("hosted", "no-mx"),
+        "other-mx.test.db": ZONE.replace("hosted", "other-mx") + "@ 60 MX 1 mail.provider.test.\n",
+        "our-mx.test.db": ZONE.replace("hosted", "our-mx") + "@ 60 MX 1 MX1.example.com.\n",
     }
     config = configure(CONFIGURATION, files)
     config = with_section(config, AUDIT, AuditSettings(domains_file=str(customers)))
@@ -68,7 +68,7 @@ def backend(tmp_path):
     [
         ("mta-sts.shop.test", "testing"),
         ("MTA-STS.Shop.Test:80", "testing"),
-        ("mta-sts.whole.test", "testing"),
+        ("mta-sts.hosted.test", "testing"),
         ("mta-sts.elsewhere.test", "testing"),
         ("mta-sts.another.test", "enforce"),
         ("mta-sts.our-mx.test", "enforce"),
