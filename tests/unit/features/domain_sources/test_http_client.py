@@ -6,6 +6,7 @@ import ssl
 
 import pytest
 from support.wire.accepting import accepting
+from support.wire.proxy import HOST, PROXY_LOGIN, behind_proxy
 
 from rrdns.features.domain_sources.fetcher import FetchError
 from rrdns.features.domain_sources.http_client import as_written, proxy_for, tls_context
@@ -98,3 +99,17 @@ def test_a_list_is_fetched_through_the_proxy_without_netrc(monkeypatch, tmp_path
 def test_an_error_names_the_proxy_without_its_password(monkeypatch):
     with pytest.raises(FetchError, match=r"proxy answered 403 \(via the proxy 127.0.0.1:\d+\)$"):
         fetch_through_proxy(monkeypatch, "https://panel.test/", b"HTTP/1.0 403 No\r\n\r\n")
+
+
+async def test_a_proxy_sees_none_of_a_lists_secrets(monkeypatch, tmp_path) -> None:
+    (headers := tmp_path / "headers").write_text("X-Token: in-a-header\n")
+    url = f"https://me:secret@{HOST}/?token=in-the-query"
+    async with behind_proxy(monkeypatch, tmp_path) as requests:
+        fetcher = WebFetcher(WebPage(url=url, headers_file=str(headers)))
+        assert await fetcher.fetch() == {None: b"one.test"}
+    [connect], [request] = requests
+    assert PROXY_LOGIN in connect
+    assert PROXY_LOGIN not in request
+    for secret in b"in-a-header", b"in-the-query", b"Authorization: Basic bWU6c2VjcmV0":
+        assert secret not in connect
+        assert secret in request
