@@ -165,6 +165,8 @@ class MariaDb(Database):
     waiting = (
         "select count(*) from information_schema.processlist where state like 'Waiting for table%%'"
     )
+    # Further options for the server's next start.
+    options: Sequence[str] = ()
 
     def _set_up(self) -> None:
         self.run_as_owner(
@@ -182,6 +184,7 @@ class MariaDb(Database):
             require_program("mariadbd"), "--no-defaults", f"--datadir={self.directory}/data",
             f"--port={self.port}", "--bind-address=127.0.0.1", "--skip-name-resolve",
             f"--socket={self.directory}/socket", f"--init-file={self.directory}/init.sql",
+            *self.options,
         )  # fmt: skip
 
 
