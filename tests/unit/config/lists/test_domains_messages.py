@@ -31,3 +31,11 @@ def test_a_file_of_dos_and_a_column_that_is_filled_up() -> None:
     found = [*parse_domain_file(b"a.test\r\nb.test\0\0\r\n\x1a")]
     assert sum(len(piece.names) for piece in found) == 2
     assert not any(piece.errors for piece in found)
+
+
+@pytest.mark.parametrize("form", ["{}", "Warning: fopen({}): failed", "'{}'"])
+def test_a_bad_line_is_quoted_without_the_secrets_of_a_url(form: str) -> None:
+    line = form.format("https://me:secret@a.test/?secret")
+    [(_, message)] = next(parse_domain_file(line.encode())).errors
+    assert "https://...@a.test/?..." in message
+    assert "secret" not in message
