@@ -1,14 +1,19 @@
 """Tests that a failing domain source is always retried, with growing delays."""
 
 import asyncio
+import gc
+import gzip
 import math
 import time
+import tracemalloc
 from collections.abc import Callable
 
 import pytest
 from support.stages.clocks import fast_forward
 from support.waiting import until
+from support.wire.accepting import accepting
 
+from rrdns.features.domain_sources import http_response
 from rrdns.features.domain_sources import polling as listsource
 from rrdns.features.domain_sources.config import ApiDomains
 from rrdns.features.domain_sources.fetcher import (
@@ -19,6 +24,7 @@ from rrdns.features.domain_sources.fetcher import (
     Texts,
 )
 from rrdns.features.domain_sources.polling import ListSource, pause_after
+from rrdns.features.domain_sources.url import WebPage
 from rrdns.model.sources import Source
 
 SOURCE = Source("list", "default", ApiDomains())
@@ -171,3 +177,37 @@ async def test_a_reload_tries_one_that_failed_at_once(
         assert following.state.trouble is None
     finally:
         following.close()
+
+
+@pytest.mark.parametrize(("fault", "error"), [("gzip", "larger than"), ("cut", "truncated")])
+async def test_a_failed_fetch_frees_its_response(monkeypatch, fault: str, error: str) -> None:
+    monkeypatch.setattr(http_response, "MAX_BYTES", 8_000_000)
+    body = gzip.compress(bytes(9_000_000)) if fault == "gzip" else bytes(7_000_000)
+    length = len(body) + (fault == "cut")
+    response = b"HTTP/1.1 200 OK\r\nContent-Length: %d\r\n\r\n%s" % (length, body)
+
+    async def reply(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        await reader.readuntil(b"\r\n\r\n")
+        writer.write(response)
+        await writer.drain()
+
+    def is_freed() -> bool:
+        return all(each.size < 4_000_000 for each in tracemalloc.take_snapshot().traces)
+
+    async with await asyncio.start_server(accepting(reply), "127.0.0.1", 0) as server:
+        page = WebPage(url=f"http://127.0.0.1:{server.sockets[0].getsockname()[1]}/")
+        # Import the HTTP library before the tracing begins.
+        with pytest.raises(FetchError, match=error):
+            await page.fetcher().fetch()
+        # A server may run for hours without a full collection.
+        gc.disable()
+        tracemalloc.start()
+        source = ListSource(Source("list", "default", page), 0.0, _take, _take_some)
+        try:
+            await until(source.tried.is_set, "the failure")
+            source.close()
+            assert error in source.state.trouble
+            await until(is_freed, "the release of the response")
+        finally:
+            tracemalloc.stop()
+            gc.enable()
