@@ -39,6 +39,7 @@ class SourceState:
     - `first_odd` describes the first invalid name.
     - `failures` counts failed refreshes by reason.
     - `zones` counts hosted zones by state. It is empty for plain lists.
+    - `catalog_fails`: `trouble` includes the catalog that lists those zones.
     """
 
     domains: int = 0
@@ -49,6 +50,7 @@ class SourceState:
     first_odd: str | None = None
     failures: Mapping[str, int] = field(default_factory=dict)
     zones: Mapping[str, int] = field(default_factory=dict)
+    catalog_fails: bool = False
 
     def age_seconds(self, unix_now: float) -> float:
         """Return the seconds since the list was last known to be current."""

@@ -2,6 +2,7 @@
 
 from collections import Counter
 from collections.abc import Mapping
+from dataclasses import replace
 from itertools import islice
 
 from rrdns.features.primaries.model import PrimarySource
@@ -57,21 +58,24 @@ class PrimaryCounts:
 
     def states(self, feeds: tuple[PrimarySource, ...], offset: float) -> Mapping[str, SourceState]:
         """Return the state of each source; `offset` converts monotonic time to Unix time."""
-        return {feed.name: self._state(feed.name, offset) for feed in feeds}
+        return {feed.name: self._state(feed, offset) for feed in feeds}
 
-    def _state(self, source: str, offset: float) -> SourceState:
+    def _state(self, feed: PrimarySource, offset: float) -> SourceState:
+        source = feed.name
         counts = self._counts.get(source, Counter())
         zones = {str(standing): counts[standing] for standing in ZoneStatus}
         # Each failure counter must start at 0, or Prometheus's rate() would miss its first
         # increase.
         failures = {str(fault): 0 for fault in Fault} | self._failures.get(source, Counter())
+        state = SourceState(sum(zones.values()), failures=failures, zones=zones)
         troubled = self._troubled.get(source)
         if not troubled:
-            return SourceState(sum(zones.values()), failures=failures, zones=zones)
+            return state
         # The first zone has been failing longest.
         held, error_text = next(iter(troubled.values())), _errors(troubled)
         good_at = None if held.octets is None else held.good_at + offset
-        return SourceState(sum(zones.values()), good_at, error_text, failures=failures, zones=zones)
+        catalog_fails = feed.catalog in troubled
+        return replace(state, good_at=good_at, trouble=error_text, catalog_fails=catalog_fails)
 
 
 def _errors(troubled: Mapping[Name, PrimaryZone]) -> str:

@@ -32,8 +32,10 @@ def test_zones_are_counted_where_they_stand() -> None:
     assert state.zones == {**NONE, "current": 1, "late": 1}
     assert (state.good_at, state.trouble) == (1005.0, "two.test. is away")
     assert state.failures["timeout"] == 1
+    assert not state.catalog_fails
     found.note(CATALOG, FEED, PrimaryZone().failed("is away, too", 0.0), 1050.0)
     assert _state(found).trouble == "2 zones: two.test. is away; catalog.test. is away, too"
+    assert _state(found).catalog_fails
     found.forget(TWO)
     found.forget(TWO)
     state = _state(found)
