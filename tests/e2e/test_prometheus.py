@@ -1,4 +1,4 @@
-"""A real Prometheus scrapes two servers, one of them idle, and evaluates the dashboard queries."""
+"""A real Prometheus scrapes real servers, and evaluates the dashboard queries and the rules."""
 
 import json
 import subprocess
@@ -12,7 +12,7 @@ from support.machines.ports import free_port
 from support.machines.processes import background
 from support.machines.programs import require_program
 from support.servers.monitoring import EXPRESSIONS, PANELS
-from support.servers.serving import fetch, nodes_at, rrdns, serving
+from support.servers.serving import configuration, fetch, nodes_at, rrdns, serving
 from support.waiting import wait_until
 from support.wire.asking import Dig
 
@@ -30,6 +30,7 @@ STATS = {
     "Server problems": 0.0,
 }
 EXAMPLE = Path(__file__).parents[2] / "config" / "delegated-names.yaml"
+RULES = Path(__file__).parents[2] / "deploy" / "prometheus" / "rules.yml"
 
 
 def test_prometheus_answers_about_leads_and_nodes(tmp_path: Path, port: int) -> None:
@@ -136,3 +137,42 @@ scrape_configs:
             check=False,
         )
         assert (lint.returncode, lint.stdout + lint.stderr) == (0, "")
+
+
+def test_prometheus_pages_when_its_last_server_leaves_the_discovery(tmp_path, port) -> None:
+    http, web = f"127.0.0.1:{free_port()}", f"127.0.0.1:{free_port()}"
+    path, targets = tmp_path / "rrdns.yaml", tmp_path / "targets.json"
+    nodes = {"server1": "192.0.2.11"}
+    path.write_text(
+        configuration(listen=[f"127.0.0.1:{port}"], nodes=nodes, directory=tmp_path, http=http)
+    )
+    targets.write_text(json.dumps([{"targets": [http]}]))
+    rules = yaml.safe_load(RULES.read_text())
+    for group in rules["groups"]:
+        group["interval"] = "500ms"
+        group["rules"] = [each | {"for": "0s"} for each in group["rules"]]
+    (tmp_path / "rules.yml").write_text(yaml.safe_dump(rules))
+    (tmp_path / "prometheus.yml").write_text(f"""\
+global: {{scrape_interval: 1s}}
+rule_files: [rules.yml]
+scrape_configs:
+  - job_name: rrdns
+    file_sd_configs: [{{files: [{targets.name}], refresh_interval: 1s}}]
+""")
+    command = [
+        require_program("prometheus"),
+        f"--config.file={tmp_path}/prometheus.yml",
+        f"--storage.tsdb.path={tmp_path}/data",
+        f"--web.listen-address={web}",
+    ]
+
+    def holds(question: str) -> bool:
+        query = urllib.parse.urlencode({"query": question})
+        return bool(json.loads(fetch(f"http://{web}/api/v1/query?{query}"))["data"]["result"])
+
+    page = 'ALERTS{alertname="RrdnsAbsent", severity="page", alertstate="firing"}'
+    with serving(path), background(command, tmp_path / "prometheus.log") as prometheus:
+        prometheus.wait_for_output("Server is ready")
+        wait_until(lambda: holds(f"rrdns_warnings == 0 unless on () {page}"), 60, "a scrape")
+        targets.write_text("[]")
+        wait_until(lambda: holds(page), 60, "the page")
