@@ -7,7 +7,7 @@ from rrdns.model.conditions import Condition
 from rrdns.model.errors import NotRunningError, RrdnsError
 from rrdns.status.concerns import Level
 from rrdns.status.documents import Status, without_balancers
-from rrdns.status.headline import headline, others
+from rrdns.status.headline import headline, others, standbys
 from rrdns.status.node_concerns import filters
 
 UNKNOWN = 3
@@ -37,6 +37,11 @@ def _evaluate(document: Status, now: float) -> tuple[int, str]:
     summary = headline(document, now)
     concerns = sorted((*summary.concerns, *others(document)), key=lambda each: -each.level)
     text = "; ".join([summary.flow, *(each.text for each in concerns)])
+    # The standby nodes come after all faults, where truncation would drop them.
+    for standby in standbys(document["hosts"]):
+        if standby.text not in text[:_MAX_CHARACTERS]:
+            end = f"...; {standby.text}"
+            text = text[:_MAX_CHARACTERS][: -len(end)] + end
     nodes = filters(without_balancers(document["nodes"]))
     working = sum(not (each.is_down or each.is_all(Condition.PENDING)) for each in nodes)
     in_rotation = sum(node["in_rotation"] for node in document["nodes"])
