@@ -19,7 +19,7 @@ from rrdns.model.rrtypes import RCODE_MNEMONICS
 from rrdns.model.zone_map import packed_zones
 from rrdns.executor.rate_limit_keys import RateLimitKeys
 from rrdns.executor.rotation import add_leads, continuation, moved_rotors
-from rrdns.table.table import NO_DOMAIN, SLOTS, TALLY_KEYS, Node, tally
+from rrdns.table.table import NO_DOMAIN, SLOTS, TALLY_KEYS, NameEntries, tally
 
 # The hot path: turns a query into its reply.
 include "native/octets.pxi"

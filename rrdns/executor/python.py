@@ -17,7 +17,16 @@ from rrdns.executor.rotation import Rotation
 from rrdns.model.names import MAX_LABEL_BYTES, MAX_NAME_BYTES, Name, Prefix
 from rrdns.model.rrtypes import CDNSKEY, CDS, CLASS_IN, DNSKEY, DS, META_TYPES, NSEC, RRSIG
 from rrdns.model.zone_map import packed_zones
-from rrdns.table.table import NO_DOMAIN, SLOTS, TALLY_KEYS, Branch, Entry, Node, Table, Template
+from rrdns.table.table import (
+    NO_DOMAIN,
+    SLOTS,
+    TALLY_KEYS,
+    Branch,
+    Entry,
+    NameEntries,
+    Table,
+    Template,
+)
 
 _MAX_MOVED = 4096
 _MAX_KEPT = 8192
@@ -170,7 +179,7 @@ class PythonExecutor:
         cache[packet[2:]] = (tails, entry.rotor, entry.tally)
 
     def _no_data(
-        self, packet: bytes, slot: int, plan: Plan, node: Node, name: Name, end: int
+        self, packet: bytes, slot: int, plan: Plan, node: NameEntries, name: Name, end: int
     ) -> bytes | None:
         """Answer for a name that exists, but has no records of the type."""
         if node is NO_DOMAIN:
@@ -322,7 +331,7 @@ def _in_branch(branch: Branch, prefix: Prefix, type_and_class: bytes) -> Entry |
     return node.entries.get(type_and_class) or _nodata(node, type_and_class)
 
 
-def _nodata(node: Node, type_and_class: bytes) -> Entry | None:
+def _nodata(node: NameEntries, type_and_class: bytes) -> Entry | None:
     if type_and_class[2:] != _IN or type_and_class[:2] in _SPECIAL:
         return None
     return node.nodata

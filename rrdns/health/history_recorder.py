@@ -16,9 +16,9 @@ from rrdns.health.history import (
     RETENTION_SECONDS,
     SERVER_STOPPED,
     Event,
+    EventKind,
     History,
-    Kind,
-    Place,
+    NodeAddress,
     Subject,
 )
 from rrdns.model.assessment import Failure
@@ -66,7 +66,7 @@ class HistoryRecorder:
         self._host_counts: Counter[_Problem] = Counter()
         self._open: dict[_Problem, Event] = {}
         self._ended: dict[Subject, list[Event]] = {}
-        self._first_seen: Mapping[Place, float] = {}
+        self._first_seen: Mapping[NodeAddress, float] = {}
         self._complete_since: float | None = None
         # When the previous run was last known to be alive; None once this run has published.
         self.stopped_at: float | None = None
@@ -102,7 +102,7 @@ class HistoryRecorder:
         )
         if is_reconfigured:
             choices = (choice for answer in after.values() for choice in answer.selection.choices)
-            places = (Place.of(choice.member) for choice in choices)
+            places = (NodeAddress.of(choice.member) for choice in choices)
             self._first_seen = {place: self._first_seen.get(place, now) for place in places}
         for key in changed_hosts:
             self._host_counts.subtract(self._problems_by_host.pop(key, ()))
@@ -124,10 +124,10 @@ class HistoryRecorder:
             self._shrink(now)
         return bool(ended or begun or is_reconfigured)
 
-    def record_reset(self, places: Iterable[Place], reason: str, now: float) -> None:
+    def record_reset(self, places: Iterable[NodeAddress], reason: str, now: float) -> None:
         """Record that an operator has reset these addresses."""
         for place in places:
-            self._add(Event(Subject(Kind.RESET, place), now, now, reason))
+            self._add(Event(Subject(EventKind.RESET, place), now, now, reason))
         self._shrink(now)
 
     def follow_clock(self, step_seconds: float, now: float) -> None:
@@ -145,10 +145,10 @@ class HistoryRecorder:
 
     def _add(self, event: Event) -> None:
         subject = event.subject
-        if subject.kind is Kind.UNCHECKED and _seconds(event) < _MIN_UNCHECKED_SECONDS:
+        if subject.kind is EventKind.UNCHECKED and _seconds(event) < _MIN_UNCHECKED_SECONDS:
             return
-        if subject.kind is Kind.OUTAGE and _seconds(event) < _RETURN_SECONDS:
-            drains = self._ended.get(subject._replace(kind=Kind.DRAIN))
+        if subject.kind is EventKind.OUTAGE and _seconds(event) < _RETURN_SECONDS:
+            drains = self._ended.get(subject._replace(kind=EventKind.DRAIN))
             if drains and drains[-1].end == event.start:
                 drains[-1] = drains[-1]._replace(end=event.end)
                 return
@@ -226,30 +226,30 @@ def _problems(selection: Selection) -> Iterator[_Problem]:
         host, family = to_text(selection.host.name), str(selection.family)
         if selection.failopen:
             subject, reason = (
-                Subject(Kind.FAIL_OPEN, None, host, family),
+                Subject(EventKind.FAIL_OPEN, None, host, family),
                 "too few healthy addresses",
             )
         else:
-            subject, reason = Subject(Kind.DEGRADED, None, host, family), "no healthy address"
+            subject, reason = Subject(EventKind.DEGRADED, None, host, family), "no healthy address"
         yield _Problem(subject, reason)
 
 
 def _address_problem(choice: Choice) -> _Problem:
-    place, key = Place.of(choice.member), choice.member.target.key
+    place, key = NodeAddress.of(choice.member), choice.member.target.key
     if (override := choice.override) is not None:
-        kind = Kind.DRAIN if override.state is Verdict.DOWN else Kind.FORCED_UP
+        kind = EventKind.DRAIN if override.state is Verdict.DOWN else EventKind.FORCED_UP
         return _Problem(Subject(kind, place), override.reason)
     if choice.is_held_out:
-        return _Problem(Subject(Kind.HELD_OUT, place), "flap damping")
+        return _Problem(Subject(EventKind.HELD_OUT, place), "flap damping")
     if Failure.CERTIFICATE in choice.assessment.failures:
-        return _Problem(Subject(Kind.INVALID_CERTIFICATE, place), "not valid for an MX host")
+        return _Problem(Subject(EventKind.INVALID_CERTIFICATE, place), "not valid for an MX host")
     if choice.assessment.verdict is not Verdict.DOWN:
         is_pending = choice.assessment.is_pending
         reason = "waiting to pass its checks" if is_pending else "no health check result"
-        return _Problem(Subject(Kind.UNCHECKED, place), reason)
+        return _Problem(Subject(EventKind.UNCHECKED, place), reason)
     if choice.assessment.is_draining:
-        return _Problem(Subject(Kind.DRAIN, place), target=key)
-    return _Problem(Subject(Kind.OUTAGE, place), target=key)
+        return _Problem(Subject(EventKind.DRAIN, place), target=key)
+    return _Problem(Subject(EventKind.OUTAGE, place), target=key)
 
 
 def _host(answer: HostAnswer | None) -> Host | None:

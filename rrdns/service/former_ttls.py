@@ -7,7 +7,7 @@ from contextlib import AsyncExitStack
 
 from rrdns.model.index import Index
 from rrdns.model.settings import Config
-from rrdns.selection.overrides import Place
+from rrdns.selection.overrides import NodeRole
 from rrdns.service.component import Component
 from rrdns.service.publisher import Publisher
 from rrdns.store.saver import Saver
@@ -23,11 +23,11 @@ class FormerTtls(Component):
     def __init__(self, publisher: Publisher, open_file: Callable[[], TtlFile | None]) -> None:
         self._publisher = publisher
         self._open_file = open_file
-        self._saver: Saver[Mapping[Place, int]] | None = None
+        self._saver: Saver[Mapping[NodeRole, int]] | None = None
         self._hosts: object = None
-        self._ttls: Mapping[Place, int] = {}
+        self._ttls: Mapping[NodeRole, int] = {}
         # Each timer fires when the last former TTL of a node's role has run out.
-        self._timers: dict[Place, asyncio.TimerHandle] = {}
+        self._timers: dict[NodeRole, asyncio.TimerHandle] = {}
 
     async def start(self, stack: AsyncExitStack) -> None:
         """Compare the TTLs with the saved ones, which may have been served until a moment ago."""
@@ -43,12 +43,12 @@ class FormerTtls(Component):
         if self._publisher.index.hosts_by_name is not self._hosts:
             self._follow(self._publisher.index)
 
-    def left_seconds(self, places: Collection[Place]) -> int:
+    def left_seconds(self, places: Collection[NodeRole]) -> int:
         """Return for how long a former TTL of these nodes or roles still runs; 0 if none does."""
         covered = (each for each in self._timers if each in places or (each[0], None) in places)
         return max(map(self._left_seconds, covered), default=0)
 
-    def _left_seconds(self, role: Place) -> int:
+    def _left_seconds(self, role: NodeRole) -> int:
         if (timer := self._timers.get(role)) is None:
             return 0
         return max(0, math.ceil(timer.when() - asyncio.get_running_loop().time()))
@@ -63,13 +63,13 @@ class FormerTtls(Component):
         if self._ttls != before:
             self._note_change()
 
-    def _running(self) -> Mapping[Place, int]:
+    def _running(self) -> Mapping[NodeRole, int]:
         return {
             role: max(self._ttls.get(role, 0), self._left_seconds(role))
             for role in (*self._ttls, *self._timers)
         }
 
-    def _end(self, role: Place) -> None:
+    def _end(self, role: NodeRole) -> None:
         del self._timers[role]
         self._note_change()
 
@@ -85,9 +85,9 @@ class FormerTtls(Component):
             self._saver.note_change()
 
 
-def _longest_ttls(index: Index) -> dict[Place, int]:
+def _longest_ttls(index: Index) -> dict[NodeRole, int]:
     """Return the longest TTL with which any host may return each node's role."""
-    ttls: dict[Place, int] = {}
+    ttls: dict[NodeRole, int] = {}
     for host in index.hosts_by_name.values():
         fallback = () if host.fallback is None else index.hosts_by_name[host.fallback].members
         for member in (*host.members, *fallback):

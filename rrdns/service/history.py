@@ -4,7 +4,7 @@ import time
 from collections.abc import Callable, Iterable
 from contextlib import AsyncExitStack
 
-from rrdns.health.history import History, Place
+from rrdns.health.history import History, NodeAddress
 from rrdns.health.history_recorder import HistoryRecorder
 from rrdns.health.state import TargetState
 from rrdns.model.targets import TargetKey, Verdict
@@ -55,7 +55,7 @@ class RecordedHistory(Component):
             self._saver.start(stack)
         self._publisher.listen(self._on_publish)
 
-    def record_reset(self, places: Iterable[Place], reason: str) -> None:
+    def record_reset(self, places: Iterable[NodeAddress], reason: str) -> None:
         """Record that an operator has reset these addresses."""
         self.recorder.record_reset(places, reason, self._now())
         if self._saver is not None:

@@ -6,7 +6,7 @@ from collections import deque
 from collections.abc import Callable, Iterable
 from typing import Final, NamedTuple
 
-from rrdns.health.history import Place
+from rrdns.health.history import NodeAddress
 from rrdns.model.assessment import Assessments
 from rrdns.model.hosts import Member
 from rrdns.selection.overrides import covers, indexed_roles, matching
@@ -48,7 +48,7 @@ class NodeResets:
         publisher: Publisher,
         checking: NodeChecks,
         assessments: Callable[[], Assessments],
-        record: Callable[[Iterable[Place], str], None],
+        record: Callable[[Iterable[NodeAddress], str], None],
     ) -> None:
         self._publisher = publisher
         self._checking = checking
@@ -61,7 +61,7 @@ class NodeResets:
         config, index = self._publisher.config, self._publisher.index
         places = set(matching(pattern, indexed_roles(config, index)))
         used = (member for host in index.hosts_by_name.values() for member in host.members)
-        return list({Place.of(one): one for one in used if covers(places, one)}.values())
+        return list({NodeAddress.of(one): one for one in used if covers(places, one)}.values())
 
     async def reset(self, request: ResetRequest) -> ResetResult:
         """Reset the addresses at once, and wait until that is saved. Raises NoSuchNodeError."""
@@ -71,7 +71,7 @@ class NodeResets:
             self._tokens.append(request.token)
             keys, assessments = {member.target.key for member in members}, self._assessments()
             self._checking.checks.reset({key: assessments[key] for key in keys})
-            places = list(map(Place.of, members))
+            places = list(map(NodeAddress.of, members))
             self._record(places, request.reason)
             for place in places:
                 _log_reset(place, request.reason)
@@ -80,6 +80,6 @@ class NodeResets:
         return ResetResult(bool(members), warnings)
 
 
-def _log_reset(place: Place, reason: str) -> None:
+def _log_reset(place: NodeAddress, reason: str) -> None:
     note = f" reason={json.dumps(reason, ensure_ascii=False)}" if reason else ""
     _log.info("event=node_reset node=%s role=%s address=%s port=%d%s", *place, note)

@@ -21,7 +21,7 @@ from rrdns.model.sources import SourceState
 from rrdns.model.state_files import StateFileProblem
 from rrdns.model.targets import Caution, Family, Override, Reason, Target, TargetKey
 from rrdns.model.traffic import TrafficCounts
-from rrdns.selection.overrides import Place, override_of
+from rrdns.selection.overrides import NodeRole, override_of
 from rrdns.selection.select import Overrides
 from rrdns.status.feature_status import FeatureStatus
 from rrdns.status.troubles import Trouble
@@ -164,7 +164,7 @@ class TargetUse(NamedTuple):
         """Return whether this is an address of a load balancer, and not of a node."""
         return (self.node, self.role) in view.balancers
 
-    def override(self, view: View) -> tuple[Place, Override] | None:
+    def override(self, view: View) -> tuple[NodeRole, Override] | None:
         """Return the active override for this address, and the node or role that it was set for."""
         return override_of(view.overrides, self.node, self.role)
 

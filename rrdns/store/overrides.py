@@ -5,7 +5,7 @@ from pathlib import Path
 from typing import Any
 
 from rrdns.model.targets import Override, Verdict
-from rrdns.selection.overrides import Place
+from rrdns.selection.overrides import NodeRole
 from rrdns.selection.select import Overrides
 from rrdns.store.guard import guard
 from rrdns.store.json_files import read_json, write_json
@@ -39,7 +39,7 @@ class OverrideFile:
         ]
         write_json(self.path, {"overrides": entries})
 
-    def load(self) -> dict[Place, Override]:
+    def load(self) -> dict[NodeRole, Override]:
         """Return the overrides in the file, including expired ones.
 
         If the file is unreadable, no overrides are returned, and `save` raises until a later load
@@ -53,13 +53,13 @@ class OverrideFile:
         return overrides or {}
 
 
-def _overrides(document: Mapping[str, Any]) -> dict[Place, Override]:
+def _overrides(document: Mapping[str, Any]) -> dict[NodeRole, Override]:
     if set(document) != {"overrides"}:
         raise ValueError("the file does not contain overrides")
     return dict(map(_entry, document["overrides"]))
 
 
-def _entry(entry: Mapping[str, Any]) -> tuple[Place, Override]:
+def _entry(entry: Mapping[str, Any]) -> tuple[NodeRole, Override]:
     if set(entry) != _KEYS:
         raise ValueError(f"an override must have exactly the keys {', '.join(sorted(_KEYS))}")
     role, until = entry["role"], entry["until"]

@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 
 from rrdns.model.targets import TlsSession
-from rrdns.web.metric_family import TARGET, Family, Rows, Scrape
+from rrdns.web.metric_family import TARGET, MetricFamily, Rows, Scrape
 
 MAX_NAMES = 5
 
@@ -40,16 +40,16 @@ def _invalid(scrape: Scrape) -> Rows:
 
 
 CERTIFICATE_FAMILIES = (
-    Family("rrdns_probe_ssl_earliest_cert_expiry", "gauge",
-           "Earliest expiry in the certificate chain of the last probe, in unix seconds.",
-           TARGET, _expiries),
-    Family("rrdns_probe_ssl_cert_lifetime_seconds", "gauge",
-           "Total validity period of the certificate that expires first.", TARGET, _lifetimes),
-    Family("rrdns_probe_ssl_cert_info", "info",
-           "The TLS version of the last probe, and the first few host names in the certificate.",
-           (*TARGET, "version", "names"), _names),
-    Family("rrdns_certificate_invalid", "gauge",
-           "1 while an address is removed from a host because the node's certificate is invalid"
-           " for the host name.",
-           (*TARGET, "host"), _invalid),
+    MetricFamily("rrdns_probe_ssl_earliest_cert_expiry", "gauge",
+        "Earliest expiry in the certificate chain of the last probe, in unix seconds.",
+        TARGET, _expiries),
+    MetricFamily("rrdns_probe_ssl_cert_lifetime_seconds", "gauge",
+        "Total validity period of the certificate that expires first.", TARGET, _lifetimes),
+    MetricFamily("rrdns_probe_ssl_cert_info", "info",
+        "The TLS version of the last probe, and the first few host names in the certificate.",
+        (*TARGET, "version", "names"), _names),
+    MetricFamily("rrdns_certificate_invalid", "gauge",
+        "1 while an address is removed from a host because the node's certificate is invalid"
+        " for the host name.",
+        (*TARGET, "host"), _invalid),
 )  # fmt: skip

@@ -2,10 +2,10 @@
 
 from rrdns.status.history import document, is_known, names_for, parse_since
 from rrdns.status.view import View
-from rrdns.web.replies import Reply, error_reply, json_reply
+from rrdns.web.replies import Response, error_reply, json_reply
 
 
-def reply(view: View, since: str | None, node: str | None) -> Reply:
+def reply(view: View, since: str | None, node: str | None) -> Response:
     """Return the reply to a request with these query parameters."""
     try:
         start = 0.0 if since is None else parse_since(since, view.unix_now)

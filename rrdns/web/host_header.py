@@ -9,7 +9,7 @@ import ipaddress
 import socket
 from collections.abc import Callable, Collection
 
-from rrdns.web.replies import Reply, text_reply
+from rrdns.web.replies import Response, text_reply
 from rrdns.web.routes import Handler, Request, Routes
 
 # Paths that accept any Host header from clients other than browsers: Prometheus sends whatever host
@@ -30,7 +30,7 @@ def known_hosts(names: Names, routes: Routes) -> Handler:
     """
     own = {"localhost", socket.gethostname().lower()}
 
-    async def check(request: Request) -> Reply:
+    async def check(request: Request) -> Response:
         # HTTP/1.0 needs no Host, but every browser sends one.
         host = _name(request.headers.get("host", "localhost"))
         if not (

@@ -6,7 +6,7 @@ from http import HTTPStatus
 from typing import Any, NamedTuple
 
 
-class Reply(NamedTuple):
+class Response(NamedTuple):
     """An HTTP response; the connection adds the length and date headers."""
 
     status: int
@@ -14,29 +14,29 @@ class Reply(NamedTuple):
     body: bytes
 
 
-def json_reply(value: Any, status: int = 200) -> Reply:
+def json_reply(value: Any, status: int = 200) -> Response:
     """Return a JSON response that must not be cached."""
     headers = {"Content-Type": "application/json", "Cache-Control": "no-store"}
-    return Reply(status, headers, json.dumps(value).encode() + b"\n")
+    return Response(status, headers, json.dumps(value).encode() + b"\n")
 
 
-def error_reply(status: int, why: object = None) -> Reply:
+def error_reply(status: int, why: object = None) -> Response:
     """Return a JSON error response; the message defaults to the name of the HTTP status."""
     return json_reply({"error": str(why or HTTPStatus(status).phrase)}, status)
 
 
-def text_reply(text: str, status: int = 200) -> Reply:
+def text_reply(text: str, status: int = 200) -> Response:
     """Return a text response; the text may contain file names that are not valid UTF-8."""
     headers = {"Content-Type": "text/plain; charset=utf-8"}
-    return Reply(status, headers, text.encode(errors="backslashreplace"))
+    return Response(status, headers, text.encode(errors="backslashreplace"))
 
 
-def with_headers(reply: Reply, headers: Mapping[str, str]) -> Reply:
+def with_headers(reply: Response, headers: Mapping[str, str]) -> Response:
     """Return a copy of a reply with these headers added or replaced."""
     return reply._replace(headers={**reply.headers, **headers})
 
 
-def page_reply(body: str, policy: str) -> Reply:
+def page_reply(body: str, policy: str) -> Response:
     """Return an HTML page with its content security policy."""
     headers = {
         "Content-Type": "text/html; charset=utf-8",

@@ -1,6 +1,6 @@
 """The metric family of problems with state files."""
 
-from rrdns.web.metric_family import Family, Rows, Scrape
+from rrdns.web.metric_family import MetricFamily, Rows, Scrape
 
 
 def _problems(scrape: Scrape) -> Rows:
@@ -9,7 +9,7 @@ def _problems(scrape: Scrape) -> Rows:
 
 
 STATE_FILE_FAMILIES = (
-    Family("rrdns_state_file_problem", "gauge",
+    MetricFamily("rrdns_state_file_problem", "gauge",
            "1 while a state file is unreadable, set aside as damaged, or unwritable.",
            ("file", "problem"), _problems),
 )  # fmt: skip

@@ -15,7 +15,7 @@ from support.servers.forking import with_constants
 from support.servers.serving import fetch, rrdns, serving
 from support.waiting import wait_until
 
-from rrdns.features.audit.report import Report
+from rrdns.features.audit.report import AuditReport
 from rrdns.features.audit.store import AuditFile
 from rrdns.features.dnssec.presignature_store import PresignatureFile
 from rrdns.features.hosted_zones.store import ZoneCacheFile
@@ -145,7 +145,7 @@ def with_every_file(filled):
     # Leave out serials.log: a crash may legitimately truncate it, and unit tests cover damage to
     # it.
     (state / "serials.log").unlink(missing_ok=True)
-    AuditFile(state).save(Report(0.0, 0.0, 0, 0, {}, []))
+    AuditFile(state).save(AuditReport(0.0, 0.0, 0, 0, {}, []))
     JournalFile(state).save({})
     PrimariesFile(state).save({}, {}, ())
     PresignatureFile(state).save(NO_PRESIGNATURES)

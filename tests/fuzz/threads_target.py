@@ -13,7 +13,7 @@ from support.worlds.tables import configure
 from rrdns.model.rrtypes import ANY
 from rrdns.model.settings import Limits
 from rrdns.selection.snapshot import make_snapshot
-from rrdns.server.implementations import NativeKind
+from rrdns.server.implementations import NativeImplementation
 from rrdns.table.compiler import compile_table
 
 _SESSION_SECONDS = 20.0
@@ -50,7 +50,7 @@ async def _session(stage: Stage, made: list[Staged], seconds: float) -> int:
     # Reconfigure at least once, even if starting the loops used up the time.
     while not changes or time.monotonic() < end:
         table, limit = next(tables), next(limits)
-        shared = NativeKind().limits(limit)
+        shared = NativeImplementation().limits(limit)
         for asker, loop in zip(askers, made, strict=True):
             for question in _QUESTIONS * 8:
                 asker.send(question)

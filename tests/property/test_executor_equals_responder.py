@@ -22,7 +22,7 @@ from support.worlds.strategies import (
 )
 
 from rrdns.config.files.loader import load
-from rrdns.dns.lookup import Kind, lookup
+from rrdns.dns.lookup import OutcomeKind, lookup
 from rrdns.dns.options import Asker, Transport, cookie_time
 from rrdns.dns.query import limit_bytes, scan
 from rrdns.dns.responder import respond
@@ -164,8 +164,8 @@ def test_a_configured_host_has_an_address_whatever_its_nodes_do(data: st.DataObj
     snapshot = make_snapshot(config, data.draw(healths(config)), overrides=data.draw(overrides()))
     for host in config.hosts():
         kinds = [lookup(snapshot, host.name, rrtype, Turns()).kind for rrtype in (A, AAAA)]
-        assert Kind.ANSWER in kinds
-        assert set(kinds) <= {Kind.ANSWER, Kind.NODATA}
+        assert OutcomeKind.ANSWER in kinds
+        assert set(kinds) <= {OutcomeKind.ANSWER, OutcomeKind.NODATA}
         for rrtype in (A, AAAA, MX):
             query = b"\0\0\0\0\0\1\0\0\0\0\0\0" + host.name + rrtype.to_bytes(2, "big") + b"\0\1"
             reply = respond(query, snapshot, Asker(Transport.UDP), rotation=Turns())

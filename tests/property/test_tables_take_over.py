@@ -17,7 +17,7 @@ from rrdns.model.zone_map import ZoneMap, packed_zones
 from rrdns.model.zones import Zone
 from rrdns.selection.snapshot import make_snapshot
 from rrdns.table.compiler import compile_table
-from rrdns.table.table import Entry, Node, Rotor, Table
+from rrdns.table.table import Entry, NameEntries, Rotor, Table
 
 pytestmark = pytest.mark.slow
 
@@ -56,7 +56,7 @@ def said_by(table: Table) -> object:
     def entry(part: Entry) -> tuple[Entry, Rotor | None]:
         return replace(part, rotor=0), table.rotors[part.rotor] if part.rotor >= 0 else None
 
-    def node(part: Node | None) -> object:
+    def node(part: NameEntries | None) -> object:
         if part is None:
             return None
         entries = {key: entry(value) for key, value in part.entries.items()}

@@ -4,7 +4,7 @@ Nothing is cached. A server that does not respond costs four seconds.
 """
 
 from rrdns.dns.client.exchange import encoded, exchange, exchange_over_tcp
-from rrdns.dns.client.replies import Reply, read_reply
+from rrdns.dns.client.replies import ParsedReply, read_reply
 from rrdns.dns.query import FLAGS_SELF_CHECK
 from rrdns.model.endpoints import Endpoint
 from rrdns.model.names import Name
@@ -22,7 +22,7 @@ async def query_server(
     *,
     dnssec_ok: bool = False,
     over_tcp: bool = False,
-) -> Reply | None:
+) -> ParsedReply | None:
     """Query a name server; return None if there is no reply or it is malformed.
 
     A truncated reply is fetched over TCP. With `over_tcp`, UDP is not tried.

@@ -25,7 +25,7 @@ class Record(NamedTuple):
 
 
 @dataclass(frozen=True, slots=True)
-class Reply:
+class ParsedReply:
     """The RCODE of a reply, its records, and its AA flag."""
 
     rcode: int
@@ -35,7 +35,7 @@ class Reply:
     authoritative: bool = field(default=False, compare=False)
 
 
-def read_reply(message: bytes, wanted: int | None = None) -> Reply | None:
+def read_reply(message: bytes, wanted: int | None = None) -> ParsedReply | None:
     """Parse a reply, keeping the usual types and the type `wanted`; None if it is malformed."""
     if len(message) < HEADER_BYTES:
         return None
@@ -55,7 +55,9 @@ def read_reply(message: bytes, wanted: int | None = None) -> Reply | None:
         position = section[1]
     # A malformed additional section does not invalidate the answer.
     additional, _ = _read_section(message, position, additionals, wanted) or ([], 0)
-    return Reply(flags & 15, sections[0], sections[1], additional, bool(flags & _AUTHORITATIVE))
+    return ParsedReply(
+        flags & 15, sections[0], sections[1], additional, bool(flags & _AUTHORITATIVE)
+    )
 
 
 def _read_section(
@@ -86,7 +88,7 @@ def _canonical(rrtype: int, rdata: bytes) -> bytes:
 
 
 def records(
-    reply: Reply, rrtype: int, owner: Name | None = None, *, authority: bool = False
+    reply: ParsedReply, rrtype: int, owner: Name | None = None, *, authority: bool = False
 ) -> list[tuple[bytes, int]]:
     """Return the RDATA and TTL of the records of a type, in the answer or the authority section.
 

@@ -7,7 +7,7 @@ from rrdns.model.errors import RrdnsError
 from rrdns.web.backend import Site
 from rrdns.web.domains import read_object
 from rrdns.web.overrides import read_seconds
-from rrdns.web.replies import Reply, error_reply, json_reply
+from rrdns.web.replies import Response, error_reply, json_reply
 from rrdns.web.routes import Request, Routes
 
 _read_short = duration(1, LONGEST_SECONDS)
@@ -16,7 +16,7 @@ _read_short = duration(1, LONGEST_SECONDS)
 def add_routes(routes: Routes, site: Site) -> None:
     """Add `/api/v1/acme/HOST` to the control socket."""
 
-    async def set_texts(request: Request) -> Reply:
+    async def set_texts(request: Request) -> Response:
         try:
             body = read_object(await request.read(), ("texts", "for"))
             texts, seconds = body.get("texts"), read_seconds(body.get("for", "10m"), _read_short)

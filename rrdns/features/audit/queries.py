@@ -3,7 +3,7 @@
 import time
 from collections.abc import Iterable
 
-from rrdns.dns.client.replies import Reply, records
+from rrdns.dns.client.replies import ParsedReply, records
 from rrdns.dns.client.resolver import DnsClient, SharedCache
 from rrdns.features.audit.expected import Exchange, Expected
 from rrdns.features.audit.mta_sts_lookup import Policies
@@ -90,7 +90,7 @@ class DomainInspector:
             unresolved_nameservers=await self._unresolved_nameservers(delegation, expected),
         )
 
-    async def _mail_exchanges(self, domain: Name) -> tuple[Reply | None, bool]:
+    async def _mail_exchanges(self, domain: Name) -> tuple[ParsedReply | None, bool]:
         """Query MX; return the reply, and whether it needed DNSSEC validation turned off."""
         reply = await self._dns_client.query(domain, MX)
         if reply is None or reply.rcode != SERVFAIL:

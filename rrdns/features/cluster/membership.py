@@ -25,7 +25,7 @@ from rrdns.features.cluster.pool import Pool
 from rrdns.features.cluster.quorum import Details, Votes
 from rrdns.model.targets import TargetKey
 from rrdns.model.texts import printable
-from rrdns.selection.overrides import Place, place_text
+from rrdns.selection.overrides import NodeRole, place_text
 
 _log = logging.getLogger("rrdns.cluster")
 
@@ -50,7 +50,7 @@ class Listener(Protocol):
     def on_wake(self, target: TargetKey) -> None:
         """Check a target now, because another member saw its first failure."""
 
-    def on_override(self, place: Place, record: Record) -> None:
+    def on_override(self, place: NodeRole, record: Record) -> None:
         """Apply an override that an operator set on another member."""
 
     def on_reset(self, token: str, request: bytes) -> None:

@@ -4,7 +4,7 @@ from collections.abc import Iterable, Iterator, Mapping
 
 from rrdns.features.cluster.etcd import Item
 from rrdns.features.cluster.override_records import Record, Records, decode, place_of, prevails
-from rrdns.selection.overrides import Place
+from rrdns.selection.overrides import NodeRole
 
 
 class SharedOverrides:
@@ -16,17 +16,17 @@ class SharedOverrides:
     """
 
     def __init__(self) -> None:
-        self.applied: dict[Place, Record] = {}
-        self.synced: dict[Place, Record] = {}
-        self.revisions: dict[Place, int] = {}
+        self.applied: dict[NodeRole, Record] = {}
+        self.synced: dict[NodeRole, Record] = {}
+        self.revisions: dict[NodeRole, int] = {}
         # The places whose record in etcd needs the current age and remaining time.
-        self._outdated: set[Place] = set()
+        self._outdated: set[NodeRole] = set()
 
-    def are_shared(self, places: Iterable[Place]) -> bool:
+    def are_shared(self, places: Iterable[NodeRole]) -> bool:
         """Return whether etcd has the records that this server applies to these places."""
         return all(self.applied[place].is_same(self.synced.get(place)) for place in places)
 
-    def unshared(self) -> Iterator[tuple[Place, Record, int]]:
+    def unshared(self) -> Iterator[tuple[NodeRole, Record, int]]:
         """Yield each record to write to etcd, with the revision that it should replace.
 
         The caller passes each result to `follow`. A record that etcd lacks is written again: it
@@ -44,7 +44,7 @@ class SharedOverrides:
                 self.applied[place] = record
                 self._outdated.add(place)
 
-    def follow(self, text: str, item: Item | None) -> tuple[Place, Record] | None:
+    def follow(self, text: str, item: Item | None) -> tuple[NodeRole, Record] | None:
         """Take the result of a watch event or a write; return the override if it is new here."""
         place = place_of(text)
         if place is None or (item and item.revision <= self.revisions.get(place, 0)):
@@ -71,7 +71,7 @@ class SharedOverrides:
                 new[place] = record
         return new
 
-    def _take(self, place: Place, item: Item | None, before: Record | None) -> Record | None:
+    def _take(self, place: NodeRole, item: Item | None, before: Record | None) -> Record | None:
         """Note what etcd holds instead of `before`; apply and return it, unless ours stands."""
         theirs, ours = None if item is None else decode(item.value), self.applied.get(place)
         self.revisions[place] = 0 if item is None else item.revision

@@ -5,7 +5,7 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 from rrdns.features.cluster.override_records import Records, decode_all, encode_all, place_of
-from rrdns.selection.overrides import Place, place_text
+from rrdns.selection.overrides import NodeRole, place_text
 from rrdns.store.json_files import restored, write_json
 
 
@@ -19,7 +19,7 @@ class SavedOverrides(NamedTuple):
 
     applied: Records
     synced: Records
-    revisions: Mapping[Place, int]
+    revisions: Mapping[NodeRole, int]
 
 
 NOTHING = SavedOverrides({}, {}, {})

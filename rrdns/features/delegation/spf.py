@@ -5,7 +5,7 @@ from collections.abc import Callable, Collection, Iterator, Mapping
 from functools import cache
 
 from rrdns.config.spf_advice import SpfRecords
-from rrdns.dns.client.replies import Reply, records
+from rrdns.dns.client.replies import ParsedReply, records
 from rrdns.features.audit.codes import shown
 from rrdns.features.delegation.report import Code, Finding, SkippedCheck
 from rrdns.features.delegation.zone_servers import ZoneServers, ancestors, is_conclusive
@@ -29,17 +29,17 @@ async def check_spf(
     failed: list[Name] = []
     loop = asyncio.get_running_loop()
 
-    async def query(name: Name, rrtype: int) -> Reply:
+    async def query(name: Name, rrtype: int) -> ParsedReply:
         is_own = any(is_below(name, domain) for domain in domains)
         reply = await zones.query(name, rrtype) if is_own else None
         reply = reply or await zones.dns_client.query(name, rrtype)
         if reply is None or not is_conclusive(reply):
             failed.append(name)
-        return reply or Reply(0, (), ())
+        return reply or ParsedReply(0, (), ())
 
     # The evaluation is shared with check-config and is synchronous, so it runs in a thread.
     @cache
-    def lookup(name: Name, rrtype: int) -> Reply:
+    def lookup(name: Name, rrtype: int) -> ParsedReply:
         return asyncio.run_coroutine_threadsafe(query(name, rrtype), loop).result()
 
     findings = await asyncio.to_thread(list, _findings(_published(lookup, hosts), domains))
@@ -48,7 +48,7 @@ async def check_spf(
 
 
 def _published(
-    lookup: Callable[[Name, int], Reply], hosts: Mapping[Name, Collection[str]]
+    lookup: Callable[[Name, int], ParsedReply], hosts: Mapping[Name, Collection[str]]
 ) -> SpfRecords:
     def rotating(name: Name) -> Collection[str]:
         if name and name not in hosts and (aliases := records(lookup(name, A), CNAME)):

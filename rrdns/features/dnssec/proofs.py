@@ -7,9 +7,9 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, replace
 from itertools import groupby
 
-from rrdns.dns.lookup import Kind, Outcome, Rotation, Step, follow, join, records_of
+from rrdns.dns.lookup import Outcome, OutcomeKind, Rotation, Step, follow, join, records_of
 from rrdns.dns.message import Record
-from rrdns.dns.places import Place, cut_above, rrsets_at, source_of, wildcard_of
+from rrdns.dns.places import NameLocation, cut_above, rrsets_at, source_of, wildcard_of
 from rrdns.features.dnssec.model import Signed
 from rrdns.features.dnssec.rrsets import nsec_of, signature_of
 from rrdns.model.names import ROOT, Name, Prefix, is_below
@@ -38,14 +38,14 @@ def signed_lookup(snapshot: Snapshot, name: Name, rrtype: int, rotation: Rotatio
 
 def _proved(snapshot: Snapshot, step: Step) -> Outcome:
     place, outcome, source = step.place, step.outcome, step.source
-    if place is None or place.signed is None or outcome.kind is Kind.SERVFAIL:
+    if place is None or place.signed is None or outcome.kind is OutcomeKind.SERVFAIL:
         return outcome
     prover = _Prover(snapshot, place, place.signed)
     if source is None:
         # Prove that neither the name nor a wildcard for it exists (RFC 4035, section 3.1.3.2).
         denied = [place.prefix, wildcard_of(snapshot, place, place.prefix)]
         return replace(outcome, authority=(*prover.soa(outcome), *prover.links(denied)))
-    if outcome.kind is Kind.REFERRAL:
+    if outcome.kind is OutcomeKind.REFERRAL:
         return replace(
             outcome,
             authority=(*outcome.authority, *prover.delegation(source)),
@@ -53,7 +53,7 @@ def _proved(snapshot: Snapshot, step: Step) -> Outcome:
         )
     is_redirected = source != place.prefix and is_below(place.prefix + ROOT, source + ROOT)
     is_synthesized = source != place.prefix and not is_redirected
-    if outcome.kind is Kind.NODATA:
+    if outcome.kind is OutcomeKind.NODATA:
         denied = [place.prefix, source] if is_synthesized else [source]
         return replace(outcome, authority=(*prover.soa(outcome), *prover.links(denied)))
     # A CNAME synthesized from a DNAME has no signature (RFC 6672, section 5.3.1).
@@ -69,7 +69,7 @@ class _Prover:
     """Makes the signatures and proofs of one signed zone."""
 
     snapshot: Snapshot
-    place: Place
+    place: NameLocation
     signed: Signed
 
     def signed_set(

@@ -7,7 +7,7 @@ from rrdns.features.dnssec import COMPONENT
 from rrdns.model.errors import RrdnsError
 from rrdns.model.names import from_text
 from rrdns.web.backend import Site
-from rrdns.web.replies import Reply, error_reply, json_reply
+from rrdns.web.replies import Response, error_reply, json_reply
 from rrdns.web.routes import Request, Routes
 
 
@@ -32,13 +32,13 @@ def add_routes(routes: Routes, site: Site) -> None:
         dnssec = features.get(COMPONENT)
         return {"others": [] if dnssec is None else await dnssec.rollovers.other_keys(name)}
 
-    async def all_zones(_: Request) -> Reply:
+    async def all_zones(_: Request) -> Response:
         dnssec = features.get(COMPONENT)
         zones = [] if dnssec is None else dnssec.rollovers.describe()
         troubles = [] if dnssec is None else dnssec.rollovers.unusable()
         return json_reply({"zones": zones, "troubles": troubles, **await others(None)})
 
-    async def one_zone(request: Request) -> Reply:
+    async def one_zone(request: Request) -> Response:
         name = request.parts["name"]
         if (dnssec := features.get(COMPONENT)) is None:
             return error_reply(404, _not_signed(name))
@@ -47,7 +47,7 @@ def add_routes(routes: Routes, site: Site) -> None:
         except RrdnsError as error:
             return error_reply(404, error)
 
-    async def change(request: Request) -> Reply:
+    async def change(request: Request) -> Response:
         name, action = request.parts["name"], request.segments[-1]
         try:
             body = json.loads(await request.read() or b"{}")

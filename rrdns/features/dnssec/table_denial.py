@@ -22,7 +22,7 @@ from rrdns.model.names import (
 )
 from rrdns.model.rrtypes import A
 from rrdns.model.zones import Contents
-from rrdns.table.table import Denial, Entry, Node
+from rrdns.table.table import Denial, Entry, NameEntries
 from rrdns.table.templates import is_cut_off, node_of, types_at
 
 # For zones with a longer NSEC chain, the responder answers nonexistent names at query time:
@@ -40,7 +40,7 @@ def denial_of(
     """
     if len(signed.links) > MAX_LINKS:
         return None
-    nodes: dict[tuple[int, Prefix], Node] = {}
+    nodes: dict[tuple[int, Prefix], NameEntries] = {}
     for gap, link in enumerate(signed.links):
         for encloser in _enclosers(contents, link):
             prefix = _name_behind(link, encloser)
@@ -51,12 +51,14 @@ def denial_of(
     return Denial(tuple(sort_key(link.owner) for link in signed.links), nodes)
 
 
-def _node(contents: Contents, encloser: Prefix, ask: Callable[[int], Entry | None]) -> Node | None:
+def _node(
+    contents: Contents, encloser: Prefix, ask: Callable[[int], Entry | None]
+) -> NameEntries | None:
     """Return the precompiled answers (NXDOMAIN or wildcard) for names below a closest encloser."""
     source = WILDCARD + encloser
     if source not in contents.prefixes:
         entry = ask(A)
-        return None if entry is None else Node({}, entry)
+        return None if entry is None else NameEntries({}, entry)
     if source in contents.hosts or is_cut_off(contents, source):
         return None
     return node_of(types_at(contents, source), ask)

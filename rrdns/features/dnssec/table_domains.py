@@ -14,7 +14,7 @@ from rrdns.model.presignatures import LAYOUT_BYTES
 from rrdns.model.rrtypes import DNSKEY, SOA
 from rrdns.model.snapshot import Snapshot
 from rrdns.model.zones import Profile
-from rrdns.table.table import UNKNOWN, Branch, Entry, Node, tally
+from rrdns.table.table import UNKNOWN, Branch, Entry, NameEntries, tally
 from rrdns.table.templates import (
     SAMPLE_APEXES,
     absent_type,
@@ -31,7 +31,7 @@ _MISS: Final = Entry(
 )
 
 
-def presigned_node(profile: Profile, signed: Signed, plain: Node) -> Node:
+def presigned_node(profile: Profile, signed: Signed, plain: NameEntries) -> NameEntries:
     """Return the precompiled answers to DO queries for a profile's domains, from unsigned ones."""
     presigner = Presigner(profile, signed)
     if presigner.layout is None or plain.branch is None:
@@ -46,10 +46,10 @@ def presigned_node(profile: Profile, signed: Signed, plain: Node) -> Node:
     }
     denial = denial_of(profile.contents, signed, partial(_entry, stage, apexes))
     branch = Branch(plain.branch.prefixes, nodes, plain.branch.cuts, {}, None, denial)
-    return Node(nodes[b""].entries, nodes[b""].nodata, branch)
+    return NameEntries(nodes[b""].entries, nodes[b""].nodata, branch)
 
 
-def without_soa(node: Node) -> Node:
+def without_soa(node: NameEntries) -> NameEntries:
     """Return a signed profile's node that passes SOA queries on as misses."""
     key = type_and_class(SOA)
     # The rate limiter recognises a profile by its first entry, so the miss comes last.
@@ -59,16 +59,16 @@ def without_soa(node: Node) -> Node:
 
 
 def _node(
-    stage: Snapshot, apexes: Sequence[tuple[Name, bytes]], prefix: Prefix, plain: Node
-) -> Node:
+    stage: Snapshot, apexes: Sequence[tuple[Name, bytes]], prefix: Prefix, plain: NameEntries
+) -> NameEntries:
     types = [int.from_bytes(key[:2], "big") for key in plain.entries]
     types += [] if prefix else [DNSKEY]
     entries = {
         type_and_class(rrtype): _entry(stage, apexes, prefix, rrtype) or _MISS for rrtype in types
     }
     if plain.nodata is None:
-        return Node(entries, None)
-    return Node(entries, _entry(stage, apexes, prefix, absent_type(set(types))))
+        return NameEntries(entries, None)
+    return NameEntries(entries, _entry(stage, apexes, prefix, absent_type(set(types))))
 
 
 def _entry(

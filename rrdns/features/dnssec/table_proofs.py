@@ -9,7 +9,7 @@ from rrdns.model.names import Name
 from rrdns.model.rrtypes import DNSKEY
 from rrdns.model.snapshot import Snapshot
 from rrdns.model.zones import RRset, Zone
-from rrdns.table.table import Branch, Entry, Node, tally
+from rrdns.table.table import Branch, Entry, NameEntries, tally
 from rrdns.table.templates import (
     absent_type,
     encoded_reply_for,
@@ -24,8 +24,14 @@ _ALONE = Entry(0, (b"", b"", b"", b""))
 
 
 def signed_node(
-    snapshot: Snapshot, zone: Zone, signed: Signed, name: Name, plain: Node, *, with_denial: bool
-) -> Node:
+    snapshot: Snapshot,
+    zone: Zone,
+    signed: Signed,
+    name: Name,
+    plain: NameEntries,
+    *,
+    with_denial: bool,
+) -> NameEntries:
     """Return the table node for DO queries to a name, given its unsigned node.
 
     Without `with_denial`, the responder answers for names that do not exist.
@@ -51,7 +57,7 @@ def signed_node(
             )
         prefixes, cuts = plain.branch.prefixes, plain.branch.cuts
         branch = Branch(prefixes, {}, cuts, {}, None, denial)
-    return Node(entries, nodata, branch)
+    return NameEntries(entries, nodata, branch)
 
 
 def alone_signed(snapshot: Snapshot, zone: Zone, signed: Signed) -> Snapshot:

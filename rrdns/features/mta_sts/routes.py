@@ -16,7 +16,7 @@ from rrdns.model.rrtypes import MX
 from rrdns.model.settings import Config
 from rrdns.process.threads import run_in_thread
 from rrdns.web.backend import Site
-from rrdns.web.replies import Reply, text_reply
+from rrdns.web.replies import Response, text_reply
 from rrdns.web.routes import Request, Routes
 
 _log = logging.getLogger("rrdns.audit")
@@ -87,7 +87,7 @@ def add_routes(routes: Routes, site: Site) -> None:
     """Add two routes: one serves the policy for the Host header, one says whether it exists."""
     policies = _Policies(lambda: site.backend.view().config)
 
-    async def policy(request: Request) -> Reply:
+    async def policy(request: Request) -> Response:
         host = request.headers.get("host", "").partition(":")[0]
         mta_sts = await policies.find(host)
         if mta_sts is None:
@@ -96,7 +96,7 @@ def add_routes(routes: Routes, site: Site) -> None:
             return text_reply(f"there is no policy for the name {host!a}\n", status=404)
         return text_reply(mta_sts.policy)
 
-    async def ask(request: Request) -> Reply:
+    async def ask(request: Request) -> Response:
         is_ours = await policies.find(request.parameter("domain") or "") is not None
         return text_reply("yes\n") if is_ours else text_reply("no\n", status=404)
 

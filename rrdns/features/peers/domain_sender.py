@@ -32,7 +32,7 @@ from rrdns.model.domains import NO_DOMAINS
 from rrdns.model.endpoints import Endpoint
 from rrdns.model.errors import RefusedError
 from rrdns.model.names import Name, from_text, to_bare_text
-from rrdns.model.node_reports import Report, ResendReport
+from rrdns.model.node_reports import CommandReport, ResendReport
 from rrdns.model.sources import API
 from rrdns.model.zones import Profile
 from rrdns.process.tasks import Tasks
@@ -90,7 +90,7 @@ class _Batch:
     made: dict[Name, _Made] = field(default_factory=dict)
     shared: set[Name] = field(default_factory=set)
     warnings: set[str] = field(default_factory=set)
-    outcome: Report | None = None
+    outcome: CommandReport | None = None
 
 
 class DomainSender:
@@ -183,7 +183,7 @@ class DomainSender:
             if not (peer.error and peer.endpoint and is_secondary(config, peer.endpoint))
         ]
 
-    async def _send(self, batch: _Batch) -> Report:
+    async def _send(self, batch: _Batch) -> CommandReport:
         changes, made, shared = batch.changes, batch.made, batch.shared
         peers = await self._exchange(changes.items(), shared)
         for earlier in self._missed.values():
@@ -322,7 +322,7 @@ def _changed(reply: PeerReply) -> list[str]:
     return cast("list[str]", reply["changed"])
 
 
-def _report(peers: Sequence[Server]) -> Report:
+def _report(peers: Sequence[Server]) -> CommandReport:
     for peer in peers:
         peer.error = peer.error or next(iter(peer.reply["refusals"]), None)
         if peer.error is not None:

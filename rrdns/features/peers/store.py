@@ -5,7 +5,7 @@ from pathlib import Path
 from typing import Any
 
 from rrdns.features.peers.comparison import NO_SUCH_ZONE, AnswerSet, Aspect, Item, Question
-from rrdns.features.peers.model import Kind
+from rrdns.features.peers.model import DifferenceKind
 from rrdns.features.peers.watch import OpenDifference
 from rrdns.model.names import from_text, to_text
 from rrdns.model.rrtypes import RCODE_MNEMONICS
@@ -39,7 +39,7 @@ class PeersFile:
 def _opened(found: Mapping[str, Any]) -> Opened:
     opened: dict[str, list[OpenDifference]] = {}
     for server, kind, name, rrtype, since, here, there in found["differ"]:
-        question = Question(Kind(kind), from_text(name), int(rrtype))
+        question = Question(DifferenceKind(kind), from_text(name), int(rrtype))
         ours = AnswerSet(_item(question, str(text)) for text in here)
         theirs = AnswerSet(_item(question, str(text)) for text in there)
         each = OpenDifference(question, ours, theirs, float(since))
@@ -60,5 +60,5 @@ def _item(question: Question, text: str) -> Item:
         return Item(Aspect.SOA, text)
     if word == "RCODE" or text in (*RCODE_MNEMONICS.values(), NO_SUCH_ZONE.text):
         return Item(Aspect.ERROR, text)
-    is_address = question.kind is Kind.HOST and word == text
+    is_address = question.kind is DifferenceKind.HOST and word == text
     return Item(Aspect.ADDRESS if is_address else Aspect.OTHER, text)

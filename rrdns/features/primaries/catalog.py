@@ -3,7 +3,7 @@
 from collections.abc import Collection, Mapping
 from typing import Final, NamedTuple
 
-from rrdns.features.primaries.versions import Version
+from rrdns.features.primaries.versions import ZoneVersion
 from rrdns.features.secondaries.catalog import VERSION, ZONES
 from rrdns.model.names import Name
 from rrdns.model.rrtypes import PTR, TXT
@@ -27,7 +27,7 @@ class Listing(NamedTuple):
 NOTHING_LISTED: Final = Listing({}, {})
 
 
-def listing_of(catalog: Version) -> Listing:
+def listing_of(catalog: ZoneVersion) -> Listing:
     """Parse a catalog zone, ignoring unknown properties.
 
     Raises ValueError for a broken catalog, which must not be applied (RFC 9432, sections 4.2.1 and

@@ -4,7 +4,7 @@ from rrdns.features.hosted_zones.overlay import overlaid, remaining
 from rrdns.features.hosted_zones.owner_records import OF_SIGNING, UNSIGNED, soa_of
 from rrdns.features.hosted_zones.unsupported_records import answerable
 from rrdns.features.primaries.model import PrimarySource
-from rrdns.features.primaries.versions import Version
+from rrdns.features.primaries.versions import ZoneVersion
 from rrdns.model.names import Name, Prefix, to_text
 from rrdns.model.rrtypes import NS, type_text
 from rrdns.model.zones import HostedZoneInfo, Profile, RRset, Zone
@@ -14,7 +14,7 @@ _MAX_REMARKS = 10
 
 
 def fed_zone(
-    apex: Name, feed: PrimarySource, profile: Profile, version: Version, *, is_signed: bool
+    apex: Name, feed: PrimarySource, profile: Profile, version: ZoneVersion, *, is_signed: bool
 ) -> tuple[Zone, tuple[str, ...]]:
     """Return the zone to serve, and remarks for the operator about omitted records.
 
@@ -40,7 +40,7 @@ def fed_zone(
 
 
 def expired_zone(
-    apex: Name, feed: PrimarySource, profile: Profile, version: Version | None
+    apex: Name, feed: PrimarySource, profile: Profile, version: ZoneVersion | None
 ) -> Zone:
     """Return the reduced zone to serve after EXPIRE, so that mail is still delivered.
 
@@ -51,7 +51,7 @@ def expired_zone(
     return Zone(apex, contents, HostedZoneInfo(profile.name, feed.name, {}))
 
 
-def _by_owner(version: Version) -> dict[Prefix, dict[int, RRset]]:
+def _by_owner(version: ZoneVersion) -> dict[Prefix, dict[int, RRset]]:
     by_owner: dict[Prefix, dict[int, RRset]] = {}
     for (owner, rrtype), rrset in version.rrsets.items():
         if rrtype not in OF_SIGNING:

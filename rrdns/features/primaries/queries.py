@@ -4,7 +4,7 @@ import struct
 
 from rrdns.dns.message import opt_record
 from rrdns.dns.query import HEADER_BYTES, POINTER, opt_of
-from rrdns.features.primaries.versions import Version
+from rrdns.features.primaries.versions import ZoneVersion
 from rrdns.model.names import Name
 from rrdns.model.rrtypes import CLASS_IN, IXFR, SOA
 
@@ -13,7 +13,7 @@ _EXPIRE_CODE = b"\x00\x09"
 _UDP_PAYLOAD = 1232
 
 
-def request(zone: Name, rrtype: int, ident: int, known: Version | None = None) -> bytes:
+def request(zone: Name, rrtype: int, ident: int, known: ZoneVersion | None = None) -> bytes:
     """Return an AXFR or IXFR query; an IXFR carries the SOA of the local version `known`.
 
     An IXFR also requests the EDNS EXPIRE option. An AXFR does not, because it is the fallback for

@@ -12,7 +12,7 @@ from rrdns.dns.query import HEADER_BYTES, POINTER, read_name
 from rrdns.dns.unpacking import unpacked
 from rrdns.features.primaries.model import PrimarySettings
 from rrdns.features.primaries.queries import expires_in
-from rrdns.features.primaries.versions import Version
+from rrdns.features.primaries.versions import ZoneVersion
 from rrdns.features.secondaries.differences import Owned, Rrsets, apply, serial_of
 from rrdns.model.canonical import canonical_rdata
 from rrdns.model.names import Name, Prefix, is_below, to_text
@@ -88,9 +88,9 @@ class PrimaryTransfer:
         rrtype: int,
         ident: int,
         bounds: PrimarySettings,
-        known: Version | None = None,
+        known: ZoneVersion | None = None,
     ) -> None:
-        self.version: Version | None = None
+        self.version: ZoneVersion | None = None
         self.is_incremental = False
         self.expires_in: int | None = None
         self._left_out: dict[str, None] = {}
@@ -293,7 +293,7 @@ class PrimaryTransfer:
             }
         if sum(len(rrset.rdatas) for rrset in rrsets.values()) > self._bounds.max_records:
             raise _large(f"over {self._bounds.max_records} records: see transfers.max_records")
-        self.version, self._phase = Version(self._soa, rrsets), _Phase.END
+        self.version, self._phase = ZoneVersion(self._soa, rrsets), _Phase.END
 
 
 def _comparable(soa: RRset) -> bytes:

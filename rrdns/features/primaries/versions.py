@@ -22,7 +22,7 @@ class Timers:
 
 
 @dataclass(frozen=True, slots=True)
-class Version:
+class ZoneVersion:
     """A version of a zone: its SOA, and all other records by owner and type."""
 
     soa: RRset
@@ -45,7 +45,7 @@ class Version:
         return Timers(refresh, retry, max(refresh + retry, expire))
 
 
-def pack(version: Version) -> bytes:
+def pack(version: ZoneVersion) -> bytes:
     """Serialize a version; the result is about as large as its records in wire format."""
     return b"".join(_packed(b"", version.soa)) + b"".join(
         part for (owner, _), rrset in version.rrsets.items() for part in _packed(owner, rrset)
@@ -60,7 +60,7 @@ def _packed(owner: Prefix, rrset: RRset) -> Iterator[bytes]:
         yield rdata
 
 
-def unpack(data: bytes) -> Version:
+def unpack(data: bytes) -> ZoneVersion:
     """Deserialize the output of `pack`; raises ValueError for invalid data."""
     rrsets: dict[tuple[Prefix, int], RRset] = {}
     position = 0
@@ -80,4 +80,4 @@ def unpack(data: bytes) -> Version:
         raise ValueError("the data is not a saved zone") from error
     if position != len(data) or len(soa.rdatas[0]) < 22:
         raise ValueError("the data is cut off")
-    return Version(soa, rrsets)
+    return ZoneVersion(soa, rrsets)

@@ -4,7 +4,7 @@ import ipaddress
 from collections.abc import Mapping, Sequence
 
 from rrdns.config.hostnames import absolute, check_hostname
-from rrdns.config.lint import ServedNames
+from rrdns.config.lint import ServedContents
 from rrdns.config.report import Place, Report
 from rrdns.config.sources import SourceFile
 from rrdns.config.zones import BuiltContents
@@ -140,7 +140,10 @@ def _catalog(report: Report, model: CatalogModel) -> Catalog | None:
 
 
 def lint_transfers(
-    report: Report, transfers: Transfers | None, world: ServedNames, zones: Sequence[BuiltContents]
+    report: Report,
+    transfers: Transfers | None,
+    world: ServedContents,
+    zones: Sequence[BuiltContents],
 ) -> None:
     """Report transfer settings that conflict with the zones."""
     if transfers is None:
@@ -162,7 +165,7 @@ def lint_transfers(
 
 
 def _lint_catalog(
-    report: Report, name: Name, world: ServedNames, zones: Sequence[BuiltContents]
+    report: Report, name: Name, world: ServedContents, zones: Sequence[BuiltContents]
 ) -> None:
     place = report.at("transfers", "catalog", "name")
     if name in world:

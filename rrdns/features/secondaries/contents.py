@@ -7,7 +7,7 @@ a child zone, the transfer includes the delegation that the NSEC chain refers to
 from collections.abc import Iterator
 from dataclasses import replace
 
-from rrdns.dns.places import Place, cut_above, find_place, rrsets_at
+from rrdns.dns.places import NameLocation, cut_above, find_place, rrsets_at
 from rrdns.features.dnssec.model import Signed
 from rrdns.features.dnssec.rrsets import nsec_of, signature_of
 from rrdns.model.names import ROOT, Name, Prefix, suffix_offsets
@@ -20,13 +20,13 @@ from rrdns.table.serials.numbering import signing_serial
 Owned = tuple[Prefix, RRset]
 
 
-def zone_at(snapshot: Snapshot, apex: Name) -> Place | None:
+def zone_at(snapshot: Snapshot, apex: Name) -> NameLocation | None:
     """Return the zone or filtered domain with this apex, or None if there is none."""
     place = find_place(snapshot, apex, A)
     return place if place is not None and place.apex == apex else None
 
 
-def soa_of(snapshot: Snapshot, place: Place) -> RRset:
+def soa_of(snapshot: Snapshot, place: NameLocation) -> RRset:
     """Return the SOA of a zone as sent to secondaries.
 
     In a signed zone the serial also rises when signatures are renewed, so the domains of one
@@ -39,7 +39,7 @@ def soa_of(snapshot: Snapshot, place: Place) -> RRset:
     return RRset(SOA, soa.ttl_seconds, (soa.rdata(place.apex),))
 
 
-def records(snapshot: Snapshot, place: Place) -> Iterator[Owned]:
+def records(snapshot: Snapshot, place: NameLocation) -> Iterator[Owned]:
     """Yield each RRset of a zone except the SOA, with its owner relative to the apex.
 
     Hosts get all currently selected addresses, regardless of `max_answers`.
@@ -53,7 +53,7 @@ def records(snapshot: Snapshot, place: Place) -> Iterator[Owned]:
     yield from _addresses(snapshot, place)
 
 
-def _addresses(snapshot: Snapshot, place: Place) -> Iterator[Owned]:
+def _addresses(snapshot: Snapshot, place: NameLocation) -> Iterator[Owned]:
     for owner, host in place.contents.hosts.items():
         for rrtype in (A, AAAA):
             selected = snapshot.answers[host.name, rrtype].selection.for_secondaries
@@ -62,7 +62,7 @@ def _addresses(snapshot: Snapshot, place: Place) -> Iterator[Owned]:
                 yield owner, RRset(rrtype, host.ttl_of(rrtype), rdatas)
 
 
-def _signed(snapshot: Snapshot, place: Place, signed: Signed) -> Iterator[Owned]:
+def _signed(snapshot: Snapshot, place: NameLocation, signed: Signed) -> Iterator[Owned]:
     yield b"", signature_of(place, signed, b"", soa_of(snapshot, place))
     for owner, rrset in (*_static(snapshot, place, signed), *_addresses(snapshot, place)):
         yield owner, rrset
@@ -77,7 +77,7 @@ def _signed(snapshot: Snapshot, place: Place, signed: Signed) -> Iterator[Owned]
         yield link.owner, signature_of(place, signed, link.owner, nsec)
 
 
-def _static(snapshot: Snapshot, place: Place, signed: Signed) -> Iterator[Owned]:
+def _static(snapshot: Snapshot, place: NameLocation, signed: Signed) -> Iterator[Owned]:
     """Yield a zone's static records; a child zone on this server appears as a delegation."""
     for owner in place.contents.rrsets:
         if not any(owner[at:] in signed.delegations for at in suffix_offsets(owner + ROOT)):

@@ -52,7 +52,7 @@ _SOA_NUMBERS_BYTES = 20
 
 
 @dataclass(frozen=True, slots=True)
-class Report:
+class TransferOutcome:
     """The outcome of a transfer request, for logs and metrics.
 
     - `kind`: the type of response sent. For a refused request, it is the type requested.
@@ -82,7 +82,7 @@ class Answer:
 
     messages: Iterator[bytes]
     chain: Chain | None = None
-    report: Report | None = None
+    report: TransferOutcome | None = None
     notified: Name | None = None
     ignored: str | None = None
     update: Update | None = None
@@ -233,7 +233,7 @@ def _refused(
 ) -> Answer:
     reply = encode_response(query, Reply(rcode), snapshot, asker)
     key = None if chain is None else chain.key
-    report = Report(_KINDS[query.rrtype], why, query.name, key=key) if wants_zone else None
+    report = TransferOutcome(_KINDS[query.rrtype], why, query.name, key=key) if wants_zone else None
     return Answer(iter([reply]), chain, report)
 
 
@@ -279,7 +279,7 @@ def _zone(
     apex = streams.apex_reference(query.question, query.name)
     opt = _opt(query, snapshot, asker, source.soa)
     if query.rrtype == SOA:
-        report = Report("soa", "ok", query.name, serial, key, is_question=True)
+        report = TransferOutcome("soa", "ok", query.name, serial, key, is_question=True)
         rows = _soa_answer(query, snapshot, source.soa, apex)
         return Answer(streams.messages(query, rows, opt), chain, report)
     client_serial = _known_serial(packet, query) if query.rrtype == IXFR else None
@@ -303,7 +303,7 @@ def _zone(
             return refused(SERVFAIL, "busy")
         messages = iter((first,))
     is_question = kind == "soa" and client_serial is not None and is_newer(serial, client_serial)
-    report = Report(kind, "ok", query.name, serial, key, is_question)
+    report = TransferOutcome(kind, "ok", query.name, serial, key, is_question)
     return Answer(messages, chain, report)
 
 

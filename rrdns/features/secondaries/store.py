@@ -5,7 +5,7 @@ from collections.abc import Iterator, Mapping
 from hashlib import blake2b
 from pathlib import Path
 
-from rrdns.features.primaries.versions import Version, pack, unpack
+from rrdns.features.primaries.versions import ZoneVersion, pack, unpack
 from rrdns.features.secondaries.differences import Owned, followed
 from rrdns.features.secondaries.model import NO_CHANGES, Change, Journal
 from rrdns.model.names import Name
@@ -60,10 +60,10 @@ class JournalFile:
 
 def _packed(soa: bytes, records: tuple[Owned, ...]) -> bytes:
     rrsets = {(owner, rrset.rrtype): rrset for owner, rrset in records}
-    return pack(Version(RRset(SOA, 0, (soa,)), rrsets))
+    return pack(ZoneVersion(RRset(SOA, 0, (soa,)), rrsets))
 
 
-def _change(old: Version, new: Version) -> Change:
+def _change(old: ZoneVersion, new: ZoneVersion) -> Change:
     removed, added = (
         tuple((owner, rrset) for (owner, _), rrset in side.rrsets.items()) for side in (old, new)
     )

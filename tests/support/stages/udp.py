@@ -13,7 +13,7 @@ from typing import Any, Protocol
 from rrdns.model.endpoints import Endpoint
 from rrdns.model.names import from_text
 from rrdns.model.settings import Limits
-from rrdns.server.implementations import Kind, NativeKind, PythonKind
+from rrdns.server.implementations import Implementation, NativeImplementation, PythonImplementation
 from rrdns.server.loops import Executor
 from rrdns.server.misses import Misses
 from rrdns.server.mmsg import MSG_DONTWAIT
@@ -85,7 +85,9 @@ class Staged(Protocol):
 class _Either:
     """Code shared by the harnesses of the Python and C UDP loops."""
 
-    def __init__(self, kind: Kind, address: str, port: int, limits: Limits, table: Table) -> None:
+    def __init__(
+        self, kind: Implementation, address: str, port: int, limits: Limits, table: Table
+    ) -> None:
         (pair,) = bind_all([Endpoint(address, port)])
         self.kind = kind
         self.port = pair.endpoint.port
@@ -148,7 +150,9 @@ class PythonStaged(_Either):
 class NativeStaged(_Either):
     """The C UDP loop; a second thread handles queries that have no precompiled answer."""
 
-    def __init__(self, kind: Kind, address: str, port: int, limits: Limits, table: Table) -> None:
+    def __init__(
+        self, kind: Implementation, address: str, port: int, limits: Limits, table: Table
+    ) -> None:
         super().__init__(kind, address, port, limits, table)
         self._ends, self._end = socket.socketpair()
         self._control = threading.Thread(target=self._answer_misses, daemon=True)
@@ -194,9 +198,9 @@ def staged(
 ) -> PythonStaged | NativeStaged:
     """Return a Python or C UDP loop, not yet started; skip the test if it is not built."""
     if kind == "python":
-        return PythonStaged(PythonKind(), address, port, limits, table)
+        return PythonStaged(PythonImplementation(), address, port, limits, table)
     require_native()
-    return NativeStaged(NativeKind(), address, port, limits, table)
+    return NativeStaged(NativeImplementation(), address, port, limits, table)
 
 
 MakeLoop = Callable[..., tuple[Staged, int]]

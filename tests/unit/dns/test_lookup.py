@@ -3,7 +3,7 @@
 import pytest
 from support.worlds.snapshots import contents, host, snapshot, soa
 
-from rrdns.dns.lookup import Kind, Outcome, lookup
+from rrdns.dns.lookup import Outcome, OutcomeKind, lookup
 from rrdns.dns.places import find_place
 from rrdns.model.names import from_text, to_text
 from rrdns.model.rrtypes import AAAA, A, type_number, type_text
@@ -113,37 +113,37 @@ MX1 = ["mx1.zone.test. 60 A 192.0.2.1", "mx1.zone.test. 60 A 192.0.2.2"]
 )  # fmt: skip
 def test_answers(world: Snapshot, name: str, rrtype: str, records: list[str]) -> None:
     outcome = ask(world, f"{name}.zone.test.", rrtype)
-    assert outcome.kind is Kind.ANSWER
+    assert outcome.kind is OutcomeKind.ANSWER
     assert said(outcome) == records
 
 
 @pytest.mark.parametrize(
     ("name", "rrtype", "kind"),
     [
-        ("@", "A", Kind.NODATA),
-        ("www", "MX", Kind.NODATA),
-        ("www", "SOA", Kind.NODATA),
-        ("mx1", "MX", Kind.NODATA),
-        ("er.most", "A", Kind.NODATA),
-        ("most", "ANY", Kind.NODATA),
-        ("a.wild", "MX", Kind.NODATA),
-        ("a.star", "A", Kind.NODATA),
-        ("there.wild", "A", Kind.NODATA),
-        ("wild", "A", Kind.NODATA),
-        ("nothere", "A", Kind.NXDOMAIN),
-        ("a.there.wild", "A", Kind.NXDOMAIN),
-        ("x.www", "A", Kind.NXDOMAIN),
-        ("x.mx1", "A", Kind.NXDOMAIN),
-        ("x.deep.er.most", "A", Kind.NXDOMAIN),
-        ("*", "A", Kind.NXDOMAIN),
-        ("nothere", "DS", Kind.NXDOMAIN),
+        ("@", "A", OutcomeKind.NODATA),
+        ("www", "MX", OutcomeKind.NODATA),
+        ("www", "SOA", OutcomeKind.NODATA),
+        ("mx1", "MX", OutcomeKind.NODATA),
+        ("er.most", "A", OutcomeKind.NODATA),
+        ("most", "ANY", OutcomeKind.NODATA),
+        ("a.wild", "MX", OutcomeKind.NODATA),
+        ("a.star", "A", OutcomeKind.NODATA),
+        ("there.wild", "A", OutcomeKind.NODATA),
+        ("wild", "A", OutcomeKind.NODATA),
+        ("nothere", "A", OutcomeKind.NXDOMAIN),
+        ("a.there.wild", "A", OutcomeKind.NXDOMAIN),
+        ("x.www", "A", OutcomeKind.NXDOMAIN),
+        ("x.mx1", "A", OutcomeKind.NXDOMAIN),
+        ("x.deep.er.most", "A", OutcomeKind.NXDOMAIN),
+        ("*", "A", OutcomeKind.NXDOMAIN),
+        ("nothere", "DS", OutcomeKind.NXDOMAIN),
         # A child zone that we serve exists even if its parent has no delegation, so DS gets NODATA.
-        ("child", "DS", Kind.NODATA),
-        ("kunde", "DS", Kind.NODATA),
-        ("x.wild", "DS", Kind.NODATA),
+        ("child", "DS", OutcomeKind.NODATA),
+        ("kunde", "DS", OutcomeKind.NODATA),
+        ("x.wild", "DS", OutcomeKind.NODATA),
     ],
 )
-def test_negative_answers(world: Snapshot, name: str, rrtype: str, kind: Kind) -> None:
+def test_negative_answers(world: Snapshot, name: str, rrtype: str, kind: OutcomeKind) -> None:
     outcome = ask(world, "zone.test." if name == "@" else f"{name}.zone.test.", rrtype)
     assert (outcome.kind, outcome.zone) == (kind, from_text("zone.test."))
     assert outcome.answer == ()
@@ -158,18 +158,18 @@ def test_an_empty_address_answer_has_the_hosts_ttl_if_that_is_shorter(world: Sna
 
 def test_the_end_of_a_chain_decides(world: Snapshot) -> None:
     gone = ask(world, "gone.zone.test.", "A")
-    assert gone.kind is Kind.NXDOMAIN
+    assert gone.kind is OutcomeKind.NXDOMAIN
     assert said(gone) == ["gone.zone.test. 300 CNAME nothere.zone.test.", NEGATIVE]
     nodata = ask(world, "alias.zone.test.", "MX")
-    assert nodata.kind is Kind.NODATA
+    assert nodata.kind is OutcomeKind.NODATA
     assert said(nodata) == ["alias.zone.test. 300 CNAME www.zone.test.", NEGATIVE]
     over = ask(world, "www.customer.test.", "MX")
-    assert (over.kind, over.zone) == (Kind.NODATA, from_text("zone.test."))
+    assert (over.kind, over.zone) == (OutcomeKind.NODATA, from_text("zone.test."))
 
 
 def test_a_long_chain_ends_somewhere(world: Snapshot) -> None:
     outcome = ask(world, "c0.chain.test.", "A")
-    assert outcome.kind is Kind.ANSWER
+    assert outcome.kind is OutcomeKind.ANSWER
     assert len(outcome.answer) == 17
 
 
@@ -209,7 +209,7 @@ SUB_GLUE = ["ns.sub.zone.test. 300 A 192.0.2.53", "ns.sub.zone.test. 300 AAAA 20
 )  # fmt: skip
 def test_referrals(world: Snapshot, name: str, rrtype: str) -> None:
     outcome = ask(world, f"{name}.zone.test.", rrtype)
-    assert (outcome.kind, outcome.answer) == (Kind.REFERRAL, ())
+    assert (outcome.kind, outcome.answer) == (OutcomeKind.REFERRAL, ())
     assert sorted(said(outcome)) == sorted(SUB_NS + SUB_GLUE)
     assert len(outcome.additional) == len(SUB_GLUE)
 
@@ -223,7 +223,7 @@ def test_glue_is_found_whatever_the_case_of_its_name(world: Snapshot) -> None:
 
 def test_a_chain_into_a_delegation_is_both(world: Snapshot) -> None:
     outcome = ask(world, "to-sub.zone.test.", "A")
-    assert outcome.kind is Kind.REFERRAL
+    assert outcome.kind is OutcomeKind.REFERRAL
     assert said(outcome)[0] == "to-sub.zone.test. 300 CNAME x.sub.zone.test."
     assert len(outcome.authority) == len(SUB_NS)
 
@@ -231,7 +231,7 @@ def test_a_chain_into_a_delegation_is_both(world: Snapshot) -> None:
 @pytest.mark.parametrize("name", ["elsewhere.test.", "test.", ".", "xzone.test.", "zone.test.x."])
 def test_outside_of_all_zones(world: Snapshot, name: str) -> None:
     for rrtype in ("A", "DS", "ANY"):
-        assert ask(world, name, rrtype) == Outcome(Kind.REFUSED)
+        assert ask(world, name, rrtype) == Outcome(OutcomeKind.REFUSED)
 
 
 @pytest.mark.parametrize(
@@ -270,7 +270,7 @@ def test_a_profile_gives_each_domain_its_own_soa(world: Snapshot) -> None:
             f"{domain} 3600 SOA ns.other.test. root.{domain} 1 2 3 4 60"
         ]
         assert said(ask(world, domain, "MX")) == [f"{domain} 300 MX 10 mx1.zone.test."]
-        assert ask(world, f"x.{domain}", "A").kind is Kind.NXDOMAIN
+        assert ask(world, f"x.{domain}", "A").kind is OutcomeKind.NXDOMAIN
 
 
 def test_only_a_soa_shares_its_rname(world: Snapshot) -> None:

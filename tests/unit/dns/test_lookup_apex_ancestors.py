@@ -11,7 +11,7 @@ from support.stages.executors import Maker
 from support.worlds.snapshots import contents
 
 from rrdns.config.files.loader import load
-from rrdns.dns.lookup import Kind, lookup
+from rrdns.dns.lookup import OutcomeKind, lookup
 from rrdns.dns.options import Asker, Transport
 from rrdns.dns.responder import respond
 from rrdns.model.index import index_of
@@ -110,23 +110,28 @@ def test_they_are_all_that_stand_between_two_apexes(data: st.DataObject) -> None
 @pytest.mark.parametrize(
     ("name", "rrtype", "kind"),
     [
-        ("b.c.example.com", MX, Kind.NODATA),
-        ("c.example.com", A, Kind.NODATA),
-        ("c.example.com", DS, Kind.NODATA),
-        ("w.customer.test", A, Kind.NODATA),
-        ("y.deep.static.example.com", AAAA, Kind.NODATA),
-        ("deep.static.example.com", A, Kind.ANSWER),
+        ("b.c.example.com", MX, OutcomeKind.NODATA),
+        ("c.example.com", A, OutcomeKind.NODATA),
+        ("c.example.com", DS, OutcomeKind.NODATA),
+        ("w.customer.test", A, OutcomeKind.NODATA),
+        ("y.deep.static.example.com", AAAA, OutcomeKind.NODATA),
+        ("deep.static.example.com", A, OutcomeKind.ANSWER),
         # The closest encloser is an empty non-terminal, and has no wildcard below it.
-        ("q.c.example.com", A, Kind.NXDOMAIN),
-        ("q.w.customer.test", A, Kind.NXDOMAIN),
+        ("q.c.example.com", A, OutcomeKind.NXDOMAIN),
+        ("q.w.customer.test", A, OutcomeKind.NXDOMAIN),
         # Any other name matches a wildcard or gets NXDOMAIN.
-        ("q.example.com", A, Kind.ANSWER),
-        ("q.customer.test", A, Kind.NXDOMAIN),
-        ("a.b.c.example.com", MX, Kind.ANSWER),
+        ("q.example.com", A, OutcomeKind.ANSWER),
+        ("q.customer.test", A, OutcomeKind.NXDOMAIN),
+        ("a.b.c.example.com", MX, OutcomeKind.ANSWER),
     ],
 )
 def test_they_exist_without_data(
-    make_executor: Maker, snapshot: Snapshot, table: Table, name: str, rrtype: int, kind: Kind
+    make_executor: Maker,
+    snapshot: Snapshot,
+    table: Table,
+    name: str,
+    rrtype: int,
+    kind: OutcomeKind,
 ) -> None:
     assert lookup(snapshot, from_text(name), rrtype, still).kind is kind
     executor = make_executor(table)

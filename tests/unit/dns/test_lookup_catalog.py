@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 from support.worlds.snapshots import contents, snapshot
 
-from rrdns.dns.lookup import Kind, lookup
+from rrdns.dns.lookup import OutcomeKind, lookup
 from rrdns.features.secondaries.model import Catalog, Transfers
 from rrdns.model.names import from_text
 
@@ -18,8 +18,8 @@ def test_the_catalog_is_refused_below_a_zone_of_ours(name: str, rrtype: str) -> 
     catalog = Catalog(from_text("catalog.example.com"))
     found = replace(INSIDE, transfers=Transfers(catalog=catalog))
     number = {"SOA": 6, "A": 1, "DS": 43}[rrtype]
-    assert lookup(found, from_text(name), number, lambda *_: 0).kind is Kind.REFUSED
-    assert lookup(INSIDE, from_text(name), 16, lambda *_: 0).kind is Kind.ANSWER
+    assert lookup(found, from_text(name), number, lambda *_: 0).kind is OutcomeKind.REFUSED
+    assert lookup(INSIDE, from_text(name), 16, lambda *_: 0).kind is OutcomeKind.ANSWER
 
 
 def test_an_alias_into_the_catalog_ends_there() -> None:

@@ -7,7 +7,7 @@ from support.worlds.signing import signed
 from support.worlds.snapshots import contents, snapshot
 
 from rrdns.dns.places import (
-    Place,
+    NameLocation,
     cut_above,
     find_place,
     is_apex,
@@ -109,16 +109,16 @@ def test_a_dname_redirects_the_names_below_it() -> None:
 
 
 def test_a_missing_name_has_the_records_of_a_wildcard() -> None:
-    place = Place(TEST, b"", CONTENTS)
+    place = NameLocation(TEST, b"", CONTENTS)
     assert source_of(SNAPSHOT, place, b"\3www") == b"\3www"
     assert source_of(SNAPSHOT, place, b"\1a\1b\4wild") == b"\1*\4wild"
     # A wildcard does not match if a name exists between it and the QNAME (RFC 4592, section 3.3.1).
     assert wildcard_of(SNAPSHOT, place, b"\1a\5there\4wild") == b"\1*\5there\4wild"
     assert source_of(SNAPSHOT, place, b"\1a\5there\4wild") is None
-    assert source_of(SNAPSHOT, Place(TEST, b"", PLAIN["default"]), b"\1a") is None
+    assert source_of(SNAPSHOT, NameLocation(TEST, b"", PLAIN["default"]), b"\1a") is None
 
 
 def test_a_name_above_another_apex_exists() -> None:
     above = replace(SNAPSHOT, apex_ancestors=frozenset({from_text("b.wild.test.")}))
-    place = Place(TEST, b"", CONTENTS)
+    place = NameLocation(TEST, b"", CONTENTS)
     assert source_of(above, place, b"\1b\4wild") == b"\1b\4wild"

@@ -20,7 +20,7 @@ from rrdns.model.rrtypes import NOERROR, A
 from rrdns.model.shards import Shards
 from rrdns.selection.snapshot import make_snapshot
 from rrdns.table.compiler import compile_table
-from rrdns.table.table import Entry, Node, Table, Template
+from rrdns.table.table import Entry, NameEntries, Table, Template
 
 CONFIG, SNAPSHOT, TABLE = usual()
 MX1 = from_text("mx1.example.com.")
@@ -232,7 +232,7 @@ def test_the_client_argument_is_validated(slot: int, client: bytes) -> None:
 
 
 def changed(entry: Entry, **changes: Any) -> Table:
-    node = Node({b"\0\1\0\1": replace(entry, **changes)}, None)
+    node = NameEntries({b"\0\1\0\1": replace(entry, **changes)}, None)
     return replace(TABLE, names=TABLE.names.changed({MX1: node}))
 
 
@@ -249,7 +249,7 @@ def test_tables_that_no_compiler_makes_are_refused() -> None:
             "outside of its body",
         ),
         (
-            replace(TABLE, names=Shards.of({MX1: Node({b"\0\1\0\3": entry}, None)})),
+            replace(TABLE, names=Shards.of({MX1: NameEntries({b"\0\1\0\3": entry}, None)})),
             "not of class IN",
         ),
         (replace(TABLE, snapshot=replace(SNAPSHOT, cookie_secrets=(b"x",))), "16 bytes"),

@@ -11,10 +11,10 @@ from rrdns.health.history import (
     RETENTION_SECONDS,
     SERVER_STOPPED,
     Event,
+    EventKind,
     History,
-    Kind,
     Minute,
-    Place,
+    NodeAddress,
     Subject,
 )
 from rrdns.health.history_recorder import MAX_EVENTS_PER_SUBJECT, HistoryRecorder
@@ -23,7 +23,7 @@ from rrdns.model.targets import Override, Verdict
 from rrdns.selection.snapshot import make_snapshot
 
 MEMBERS = [member(f"node{n}", "primary", f"192.0.2.{n}", verify=True) for n in (1, 2, 3)]
-PLACES = [Place(f"node{n}", "primary", f"192.0.2.{n}", 25) for n in (1, 2, 3)]
+PLACES = [NodeAddress(f"node{n}", "primary", f"192.0.2.{n}", 25) for n in (1, 2, 3)]
 KEYS = [each.target.key for each in MEMBERS]
 MX1, MX2 = (host(f"mx{n}.example.com.", *MEMBERS) for n in (1, 2))
 CONFIG = make_view(MX1, MX2).config
@@ -58,25 +58,25 @@ def test_an_overloaded_node_that_stays_in_dns_has_no_outage():
 def test_an_outage_is_one_event_although_two_hosts_have_the_address():
     recorded = recorder((0, snapshot()), (10, snapshot(DOWN)))
     assert not recorded.record(snapshot(DOWN), 20)
-    assert events(recorded) == [(Kind.OUTAGE, 10, None, "timeout at 192.0.2.1")]
+    assert events(recorded) == [(EventKind.OUTAGE, 10, None, "timeout at 192.0.2.1")]
     assert recorded.record(snapshot(), 30)
-    assert events(recorded) == [(Kind.OUTAGE, 10, 30, "timeout at 192.0.2.1")]
+    assert events(recorded) == [(EventKind.OUTAGE, 10, 30, "timeout at 192.0.2.1")]
 
 
 @pytest.mark.parametrize(
     ("health", "inputs", "kind", "reason"),
     [
         (DOWN, {"overrides": {("node1", None): Override(Verdict.DOWN, 0, None, "disks")}},
-         Kind.DRAIN, "disks"),
-        (DOWN, {"overrides": {("node1", None): Override(Verdict.UP, 0)}}, Kind.FORCED_UP, ""),
+         EventKind.DRAIN, "disks"),
+        (DOWN, {"overrides": {("node1", None): Override(Verdict.UP, 0)}}, EventKind.FORCED_UP, ""),
         (DOWN._replace(is_draining=True), {},
-         Kind.DRAIN, "timeout at 192.0.2.1"),
+         EventKind.DRAIN, "timeout at 192.0.2.1"),
         (UP._replace(is_damped=True), {},
-         Kind.HELD_OUT, "flap damping"),
+         EventKind.HELD_OUT, "flap damping"),
         (UP._replace(invalid_for=frozenset({"mx1.example.com"})), {},
-         Kind.INVALID_CERTIFICATE, "not valid for an MX host"),
-        (Assessed.UNKNOWN, {}, Kind.UNCHECKED, "no health check result"),
-        (Assessed.PENDING, {}, Kind.UNCHECKED, "waiting to pass its checks"),
+         EventKind.INVALID_CERTIFICATE, "not valid for an MX host"),
+        (Assessed.UNKNOWN, {}, EventKind.UNCHECKED, "no health check result"),
+        (Assessed.PENDING, {}, EventKind.UNCHECKED, "waiting to pass its checks"),
     ],
 )  # fmt: skip
 def test_other_states_of_an_address(health, inputs, kind, reason):
@@ -95,15 +95,15 @@ def test_hosts_that_fail_open_or_use_their_fallback():
     ).config
     recorded = recorder((1, snapshot(DOWN, config=config)), (2, snapshot(UP, DOWN, config=config)))
     assert [each[:3] for each in recorded.history().events if each.subject.host] == [
-        (Subject(Kind.DEGRADED, None, "mx1.example.com.", "ipv4"), 1, 2),
-        (Subject(Kind.FAIL_OPEN, None, "mx2.example.com.", "ipv4"), 2, None),
+        (Subject(EventKind.DEGRADED, None, "mx1.example.com.", "ipv4"), 1, 2),
+        (Subject(EventKind.FAIL_OPEN, None, "mx2.example.com.", "ipv4"), 2, None),
     ]
 
 
 def test_a_removed_node_keeps_its_events_and_a_new_one_has_no_past():
     smaller = make_view(host("mx1.example.com.", *MEMBERS[1:])).config
     recorded = recorder((0, snapshot(DOWN)), (60, snapshot(config=smaller)), (7080, snapshot()))
-    assert events(recorded) == [(Kind.OUTAGE, 0, 60, "timeout at 192.0.2.1")]
+    assert events(recorded) == [(EventKind.OUTAGE, 0, 60, "timeout at 192.0.2.1")]
     assert recorded.history().timeline(PLACES[0], 7200) == [NO_DATA] * 58 + [UP_MINUTE] * 2
     assert recorded.history().timeline(PLACES[1], 7200) == [UP_MINUTE] * 60
 
@@ -116,17 +116,17 @@ def test_nothing_is_claimed_for_the_time_between_two_runs():
     _, outage, gap = recorded.history().between(0, 3600)
     assert (outage.start, outage.end, outage.is_interrupted) == (3010, 3100, True)
     assert gap == Event(SERVER_STOPPED, 3100, 3490)
-    down = Minute(has_data=True, kind=Kind.OUTAGE)
+    down = Minute(has_data=True, kind=EventKind.OUTAGE)
     assert recorded.history().timeline(PLACES[0], 3600) == (
         [UP_MINUTE] * 50 + [down] * 2 + [NO_DATA] * 6 + [UP_MINUTE] * 2
     )
 
 
 def test_a_minute_shows_its_most_serious_event():
-    outage = Event(Subject(Kind.OUTAGE, PLACES[0]), 3545, 3550)
-    drain = Event(Subject(Kind.DRAIN, PLACES[0]), 3500)
+    outage = Event(Subject(EventKind.OUTAGE, PLACES[0]), 3545, 3550)
+    drain = Event(Subject(EventKind.DRAIN, PLACES[0]), 3500)
     timeline = History([outage, drain], {PLACES[0]: 0}).timeline(PLACES[0], 3600)
-    assert [each.kind for each in timeline[-3:]] == [None, Kind.DRAIN, Kind.OUTAGE]
+    assert [each.kind for each in timeline[-3:]] == [None, EventKind.DRAIN, EventKind.OUTAGE]
 
 
 def test_a_reset_is_an_event_but_leaves_the_timeline_alone():
@@ -178,7 +178,10 @@ def test_an_expired_event_makes_room_before_others_are_merged(monkeypatch, limit
 
 @pytest.mark.parametrize(
     ("healthy_at", "expected"),
-    [(65, [(Kind.DRAIN, 0, 65)]), (90, [(Kind.DRAIN, 0, 60), (Kind.OUTAGE, 60, 90)])],
+    [
+        (65, [(EventKind.DRAIN, 0, 65)]),
+        (90, [(EventKind.DRAIN, 0, 60), (EventKind.OUTAGE, 60, 90)]),
+    ],
 )
 def test_the_return_from_a_planned_restart_is_no_outage(healthy_at, expected):
     drained = snapshot(DOWN, overrides={("node1", None): Override(Verdict.DOWN, 0)})
@@ -215,5 +218,5 @@ def test_the_total_limit_shortens_the_longest_list(monkeypatch):
 def test_dropped_events_move_the_start_of_the_record(monkeypatch):
     monkeypatch.setattr(history_recorder, "MAX_EVENTS", 1)
     recorded = recorder((0, snapshot(DOWN)), (600, snapshot(UP, DOWN)), (700, snapshot()))
-    assert events(recorded) == [(Kind.OUTAGE, 600, 700, "timeout at 192.0.2.2")]
+    assert events(recorded) == [(EventKind.OUTAGE, 600, 700, "timeout at 192.0.2.2")]
     assert recorded.history().complete_since == 600

@@ -6,7 +6,7 @@ from unittest.mock import patch
 import pytest
 from support.worlds.hosted_zones import HOSTED, NAMES, ODD, PLAIN, SOA, rrset
 
-from rrdns.dns.lookup import Kind, lookup
+from rrdns.dns.lookup import OutcomeKind, lookup
 from rrdns.dns.places import cut_above
 from rrdns.model import packed_zones as packedzones
 from rrdns.model.names import Prefix, from_text
@@ -60,10 +60,10 @@ def test_cuts_are_found_as_before_packing(contents):
 @pytest.mark.parametrize(
     ("name", "rrtype", "kind"),
     [
-        ("www.007.test.", A, Kind.REFERRAL),
-        ("007.test.", DS, Kind.NODATA),
-        ("www.old.test.", A, Kind.ANSWER),
-        ("missing.test.", A, Kind.NXDOMAIN),
+        ("www.007.test.", A, OutcomeKind.REFERRAL),
+        ("007.test.", DS, OutcomeKind.NODATA),
+        ("www.old.test.", A, OutcomeKind.ANSWER),
+        ("missing.test.", A, OutcomeKind.NXDOMAIN),
     ],
 )
 def test_a_lookup_decodes_no_unrelated_delegation(name, rrtype, kind):

@@ -14,9 +14,9 @@ from rrdns.model.targets import Override, Verdict
 from rrdns.model.zones import Contents, Zone
 from rrdns.selection.overrides import (
     Change,
+    NodeRole,
     NoSuchNodeError,
     OverrideRequest,
-    Place,
     carried_out,
     changes,
     covers,
@@ -62,7 +62,7 @@ def order(pattern: str, state: Verdict | None = Verdict.DOWN) -> OverrideRequest
         ("mx4.example.com./addr*", [("mx4.example.com", "address")]),
     ],
 )
-def test_a_pattern_means_nodes_or_roles(pattern: str, places: list[Place]) -> None:
+def test_a_pattern_means_nodes_or_roles(pattern: str, places: list[NodeRole]) -> None:
     done = carried_out({}, OverrideRequest(pattern, Verdict.DOWN, 7200.0, "new disks"), ROLES, NOW)
     override = Override(Verdict.DOWN, NOW, NOW + 7200, "new disks")
     assert done == dict.fromkeys(places, override)

@@ -27,7 +27,7 @@ from rrdns.model.index import targets_of
 from rrdns.model.rrtypes import ANY, NOERROR
 from rrdns.model.settings import Limits
 from rrdns.selection.snapshot import make_snapshot
-from rrdns.server.implementations import NativeKind
+from rrdns.server.implementations import NativeImplementation
 from rrdns.server.miss_scheduler import MissScheduler
 from rrdns.server.sockets import bind_all
 from rrdns.table.compiler import compile_table
@@ -202,7 +202,7 @@ def test_limits_are_freed_too(make_native_loop: MakeLoop) -> None:
 @pytest.mark.parametrize("workers", [2, 3])
 def test_rotation_stays_even_with_several_loops(workers: int) -> None:
     require_native()
-    kind = NativeKind()
+    kind = NativeImplementation()
     (pair,) = bind_all([Endpoint("127.0.0.1", 0)], workers)
     table = kind.prepare(TABLE)
     loops = [kind.loop(udp, pair, table, None, stagger) for stagger, udp in enumerate(pair.udp)]

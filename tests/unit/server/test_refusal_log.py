@@ -3,13 +3,13 @@
 import pytest
 
 from rrdns.features.secondaries.model import TsigKey
-from rrdns.features.secondaries.requests import Report
+from rrdns.features.secondaries.requests import TransferOutcome
 from rrdns.model.names import from_text
 from rrdns.server import refusal_log as refusals
 from rrdns.server.refusal_log import Refusals
 
 KEY = TsigKey(from_text("key.test."), "hmac-sha256", b"")
-REPORT = Report("axfr", "badkey", from_text("example.com."), key=KEY)
+REPORT = TransferOutcome("axfr", "badkey", from_text("example.com."), key=KEY)
 CLIENT = b"\xc0\0\2\1"
 
 

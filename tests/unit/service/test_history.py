@@ -5,7 +5,7 @@ from types import SimpleNamespace
 
 from support.worlds.views import cluster, make_view
 
-from rrdns.health.history import Kind
+from rrdns.health.history import EventKind
 from rrdns.service import history
 
 
@@ -26,7 +26,7 @@ async def test_a_step_of_the_clock_is_not_outage_time(monkeypatch):
     set_clocks(1030 + 7200, 30)
     publish(None, make_view())
     events = component.recorder.history().events
-    outages = [each for each in events if each.subject.kind is Kind.OUTAGE]
+    outages = [each for each in events if each.subject.kind is EventKind.OUTAGE]
     assert {each.duration_seconds(9000) for each in outages} == {30}
 
 
@@ -42,4 +42,4 @@ async def test_a_table_that_is_not_served_yet_leaves_the_saved_history_alone():
     assert component._state_to_save() == (saved, 1000)
     publisher.has_begun = True
     publish(None, cluster())
-    assert Kind.OUTAGE in {each.subject.kind for each in component.recorder.history().events}
+    assert EventKind.OUTAGE in {each.subject.kind for each in component.recorder.history().events}

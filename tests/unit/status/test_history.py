@@ -2,7 +2,7 @@
 
 import pytest
 
-from rrdns.health.history import Event, Kind, Place, Subject
+from rrdns.health.history import Event, EventKind, NodeAddress, Subject
 from rrdns.status.history import columns, entry, parse_since
 
 # 2025-11-24 16:00 UTC
@@ -27,7 +27,7 @@ def test_an_invalid_since(text):
 
 
 def test_a_merged_event_shows_its_total_and_no_control_characters():
-    subject = Subject(Kind.OUTAGE, Place("node1", "primary", "192.0.2.1", 25))
+    subject = Subject(EventKind.OUTAGE, NodeAddress("node1", "primary", "192.0.2.1", 25))
     event = Event(subject, NOW - 600, NOW, "421 \x1b[2J", occurrences=3, pause_seconds=510)
     assert columns(entry(event, NOW)) == (
         "2025-11-24 15:50:00",

@@ -2,7 +2,7 @@
 
 from rrdns.model.names import sort_key
 from rrdns.model.rrtypes import MX, NOERROR, NXDOMAIN, TXT, A
-from rrdns.table.table import SLOTS, TALLY_KEYS, Denial, Entry, Node, Template, tally
+from rrdns.table.table import SLOTS, TALLY_KEYS, Denial, Entry, NameEntries, Template, tally
 
 HEADS = (b"", b"", b"", b"")
 
@@ -31,7 +31,7 @@ def test_an_answer_to_several_types_counts_for_the_queried_type() -> None:
 
 
 def test_a_missing_name_is_in_the_gap_behind_the_owner_before_it() -> None:
-    first, second = Node({}, Entry(1, HEADS)), Node({}, Entry(2, HEADS))
+    first, second = NameEntries({}, Entry(1, HEADS)), NameEntries({}, Entry(2, HEADS))
     order = tuple(map(sort_key, (b"", b"\1b", b"\1d")))
     denial = Denial(order, {(0, b""): first, (1, b""): second})
     assert denial.find(b"\1a", b"") is first

@@ -9,12 +9,12 @@ from support.worlds.views import cluster, internal
 from yarl import URL
 
 from rrdns.model.targets import Override, Verdict
-from rrdns.selection.overrides import Change, OverrideRequest, OverrideResult, Place
+from rrdns.selection.overrides import Change, NodeRole, OverrideRequest, OverrideResult
 
 
 async def test_an_override_on_the_control_socket(tmp_path: Path) -> None:
     override = Override(Verdict.DOWN, 1.0, 7201.0, "new disks")
-    place: Place = ("server1", None)
+    place: NodeRole = ("server1", None)
 
     backend = FakeBackend(cluster())
     backend.done = OverrideResult((Change(place, None, override),), "the disk is full", ("a host",))

@@ -2,11 +2,11 @@
 
 from support.worlds.views import make_view
 
-from rrdns.web.metric_family import Family, Scrape, single
+from rrdns.web.metric_family import MetricFamily, Scrape, single
 
 
 def test_samples_have_the_familys_name_and_labels() -> None:
-    family = Family("a_total", "counter", "What it is.", ("x", "y"), lambda _scrape: ())
+    family = MetricFamily("a_total", "counter", "What it is.", ("x", "y"), lambda _scrape: ())
     metric = family.metric([(("1", "2"), 3)])
     assert (metric.name, metric.type, metric.documentation) == ("a", "counter", "What it is.")
     (sample,) = metric.samples

@@ -3,7 +3,7 @@
 import asyncio
 
 from rrdns.web.page_cache import LARGE_BYTES, PageCache
-from rrdns.web.replies import Reply, text_reply
+from rrdns.web.replies import Response, text_reply
 
 
 async def test_a_large_page_is_made_once_for_many() -> None:
@@ -13,7 +13,7 @@ async def test_a_large_page_is_made_once_for_many() -> None:
         nonlocal made
         made += 1
         await asyncio.sleep(0)
-        return Reply(200, {"Content-Type": "text/html"}, bytes(LARGE_BYTES))
+        return Response(200, {"Content-Type": "text/html"}, bytes(LARGE_BYTES))
 
     kept = PageCache(seconds=60)
     pages = await asyncio.gather(*(kept.get("page", make) for _ in range(20)))
@@ -37,7 +37,7 @@ async def test_small_pages_and_errors_are_always_new() -> None:
         return text_reply(str(next(numbers)))
 
     async def error():
-        return Reply(500, {}, bytes(LARGE_BYTES) + bytes([next(numbers)]))
+        return Response(500, {}, bytes(LARGE_BYTES) + bytes([next(numbers)]))
 
     kept = PageCache(seconds=60)
     for make in (small, error):

@@ -6,7 +6,7 @@ import dns.rcode
 import dns.rrset
 import pytest
 
-from rrdns.dns.client.replies import Reply, read_reply, records
+from rrdns.dns.client.replies import ParsedReply, read_reply, records
 from rrdns.model.names import from_text
 from rrdns.model.rrtypes import CNAME, DS, MX, NS, NXDOMAIN, TXT, A
 
@@ -30,7 +30,7 @@ def _message() -> bytes:
     return message.to_wire()
 
 
-def _read(message: bytes) -> Reply:
+def _read(message: bytes) -> ParsedReply:
     reply = read_reply(message)
     assert reply is not None
     return reply

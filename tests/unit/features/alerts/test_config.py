@@ -6,7 +6,7 @@ import pytest
 from support.worlds.reports import make_report, said
 
 from rrdns.config.files.loader import load
-from rrdns.config.lint import ServedNames
+from rrdns.config.lint import ServedContents
 from rrdns.config.validation import check
 from rrdns.features.alerts.config import alert_settings
 from rrdns.features.alerts.model import AlertSettings
@@ -17,7 +17,7 @@ def read(alerts: str) -> tuple[AlertSettings, list[str]]:
     assert checked.problems == []
     report = make_report()
     return alert_settings(
-        report, checked.root.alerts, "/etc/rrdns/rrdns.yaml", ServedNames({}, {})
+        report, checked.root.alerts, "/etc/rrdns/rrdns.yaml", ServedContents({}, {})
     ), said(report)
 
 

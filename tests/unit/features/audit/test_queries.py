@@ -8,7 +8,7 @@ from unittest.mock import AsyncMock
 import pytest
 from support.servers.fake_resolver import FakeResolver, fake_resolver
 
-from rrdns.dns.client.replies import Record, Reply
+from rrdns.dns.client.replies import ParsedReply, Record
 from rrdns.dns.client.resolver import DnsClient
 from rrdns.features.audit.expected import Exchange, Expected
 from rrdns.features.audit.findings import judge
@@ -49,9 +49,9 @@ async def test_a_long_ttl_is_verified_at_the_domains_own_server(
     mx = Record(DOMAIN, MX, 172_800, b"\0\x0a" + MX1)
     asked = []
 
-    async def answer(_: DnsClient, address: str, name: Name, rrtype: int) -> Reply:
+    async def answer(_: DnsClient, address: str, name: Name, rrtype: int) -> ParsedReply:
         asked.append((address, name, rrtype))
-        return Reply(NOERROR, [mx], [])
+        return ParsedReply(NOERROR, [mx], [])
 
     monkeypatch.setattr(DnsClient, "query_server", answer)
     records = ("shop.test. 60 NS ns.shop.test.", "ns.shop.test. 60 A 127.0.0.9")
@@ -111,8 +111,8 @@ def test_parents() -> None:
 async def test_an_mx_name_has_no_address_only_if_its_zone_says_so(monkeypatch, has_soa, unresolved):
     async def answer(_, name, rrtype, **__):
         if (name, rrtype) == (DOMAIN, MX):
-            return Reply(NOERROR, [Record(DOMAIN, MX, 300, b"\0\x0a" + MX1)], [])
-        return Reply(NOERROR, [], [Record(ROOT, SOA, 60, bytes(22))] * has_soa)
+            return ParsedReply(NOERROR, [Record(DOMAIN, MX, 300, b"\0\x0a" + MX1)], [])
+        return ParsedReply(NOERROR, [], [Record(ROOT, SOA, 60, bytes(22))] * has_soa)
 
     monkeypatch.setattr(DnsClient, "query", answer)
     assert (await _look()).unresolved == unresolved
@@ -121,9 +121,9 @@ async def test_an_mx_name_has_no_address_only_if_its_zone_says_so(monkeypatch, h
 @pytest.mark.parametrize(
     ("reply", "delegation"),
     [
-        (Reply(REFUSED, [], []), {from_text("ns1.example.com.")}),
-        (Reply(NOERROR, [], []), {from_text("ns1.example.com.")}),
-        (Reply(NOERROR, [], [], authoritative=True), set()),
+        (ParsedReply(REFUSED, [], []), {from_text("ns1.example.com.")}),
+        (ParsedReply(NOERROR, [], []), {from_text("ns1.example.com.")}),
+        (ParsedReply(NOERROR, [], [], authoritative=True), set()),
     ],
 )
 async def test_only_an_authoritative_parent_can_deny_a_delegation(monkeypatch, reply, delegation):
@@ -168,11 +168,11 @@ async def test_our_name_servers_are_not_looked_up_for_a_domain_that_is_hosted_el
 @pytest.mark.parametrize(
     ("has_ds", "reply", "codes"),
     [
-        (True, Reply(SERVFAIL, [], []), ["unanswered"]),
-        (True, Reply(REFUSED, [], []), ["unanswered"]),
+        (True, ParsedReply(SERVFAIL, [], []), ["unanswered"]),
+        (True, ParsedReply(REFUSED, [], []), ["unanswered"]),
         (True, None, ["unanswered"]),
-        (True, Reply(NOERROR, [], []), ["ds-foreign"]),
-        (False, Reply(SERVFAIL, [], []), []),
+        (True, ParsedReply(NOERROR, [], []), ["ds-foreign"]),
+        (False, ParsedReply(SERVFAIL, [], []), []),
     ],
 )
 async def test_a_failed_key_lookup_differs_from_no_keys(monkeypatch, has_ds, reply, codes):

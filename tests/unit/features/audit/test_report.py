@@ -73,5 +73,5 @@ def test_of_very_many_bad_domains_the_worst_are_kept(monkeypatch: pytest.MonkeyP
 
 def test_a_count_that_was_not_saved_comes_from_the_entries() -> None:
     entries = [entry(CUSTOMER, [GONE, TTL])]
-    saved = report.Report(0.0, 1.0, 9, 7, {Code.TTL: 7}, entries)
+    saved = report.AuditReport(0.0, 1.0, 9, 7, {Code.TTL: 7}, entries)
     assert list(saved.with_all_counts().counts.items()) == [(Code.GONE, 1), (Code.TTL, 7)]

@@ -3,10 +3,10 @@ from pathlib import Path
 
 import pytest
 
-from rrdns.features.audit.report import Report
+from rrdns.features.audit.report import AuditReport
 from rrdns.features.audit.store import AuditFile
 
-REPORT = Report(1.0, 2.0, 10, 1, {"gone": 1}, [{"domain": "a.test", "findings": []}])
+REPORT = AuditReport(1.0, 2.0, 10, 1, {"gone": 1}, [{"domain": "a.test", "findings": []}])
 
 
 def test_the_last_audit_survives(tmp_path: Path) -> None:
@@ -27,7 +27,7 @@ def test_a_broken_file_is_reported_and_left_out(
 
 def test_all_counts_are_saved_and_a_missing_one_is_restored(tmp_path: Path) -> None:
     entries = [{"domain": "a.test", "findings": [{"code": "mta-sts-unreadable"}, {"code": "ttl"}]}]
-    report = Report(1.0, 2.0, 10, 5, {"mta-sts-unreadable": 1, "ttl": 5}, entries)
+    report = AuditReport(1.0, 2.0, 10, 5, {"mta-sts-unreadable": 1, "ttl": 5}, entries)
     file = AuditFile(tmp_path)
     file.save(report)
     saved = json.loads(file.path.read_text())

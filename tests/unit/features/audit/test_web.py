@@ -5,7 +5,7 @@ from support.stages.web import FakeBackend, tcp_client
 from support.worlds.views import UNIX_NOW, cluster
 
 from rrdns.features.audit import web as audit_module
-from rrdns.features.audit.report import Report
+from rrdns.features.audit.report import AuditReport
 from rrdns.features.audit.web import Audit
 from rrdns.status.feature_status import FeatureStatus
 
@@ -16,7 +16,7 @@ ENTRY = {
         {"code": "ttl", "severity": "info", "text": "Long.", "seen": "TTL 99999"},
     ],
 }
-REPORT = Report(UNIX_NOW - 3600, UNIX_NOW - 60, 1200, 1, {"gone": 1, "ttl": 1}, [ENTRY])
+REPORT = AuditReport(UNIX_NOW - 3600, UNIX_NOW - 60, 1200, 1, {"gone": 1, "ttl": 1}, [ENTRY])
 
 
 def _page(audit: Audit, wanted: str = "") -> str:

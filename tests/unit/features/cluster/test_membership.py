@@ -20,12 +20,12 @@ from rrdns.features.cluster.model import ClusterSettings, EtcdSettings
 from rrdns.features.cluster.override_records import Record
 from rrdns.model.assessment import Evidence
 from rrdns.model.targets import Check, TargetKey, Verdict
-from rrdns.selection.overrides import Place
+from rrdns.selection.overrides import NodeRole
 
 TARGET = TargetKey("192.0.2.11", 25, Check.EHLO)
 OTHER = TargetKey("192.0.2.12", 25, Check.EHLO)
 EVIDENCE = Evidence(frozenset({"fast", "mail"}), frozenset({"rcpt"}))
-PLACE: Place = ("server1", None)
+PLACE: NodeRole = ("server1", None)
 MEMBER = Member("1", 5.0, "0.2.0", 2)
 DOWN = Record(Verdict.DOWN, 1000.0, "ns1", "new disks")
 LIFTED = Record(None, 2000.0, "ns1")
@@ -42,7 +42,7 @@ class Heard:
     def on_wake(self, target: TargetKey) -> None:
         self.wakes.append(target)
 
-    def on_override(self, place: Place, record: Record) -> None:
+    def on_override(self, place: NodeRole, record: Record) -> None:
         assert place == PLACE
         self.orders.append(record)
 

@@ -9,7 +9,7 @@ from rrdns.features.cluster.etcd import Item
 from rrdns.features.cluster.override_records import Record, decode, encode, place_of
 from rrdns.features.cluster.overrides import SharedOverrides
 from rrdns.model.targets import Verdict
-from rrdns.selection.overrides import Place
+from rrdns.selection.overrides import NodeRole
 
 PLACE = place_of("server1")
 assert PLACE is not None
@@ -35,7 +35,7 @@ class Server:
     def __init__(self, store: Store, chance: random.Random) -> None:
         self.overrides, self.store, self.chance = SharedOverrides(), store, chance
         self.heard = 0
-        self.writes: Iterator[tuple[Place, Record, int]] = iter(())
+        self.writes: Iterator[tuple[NodeRole, Record, int]] = iter(())
         self.request: tuple[bytes, int] | None = None
         self.reply: Item | None = None
 

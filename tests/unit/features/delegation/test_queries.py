@@ -7,7 +7,7 @@ import dns.rrset
 import pytest
 from support.servers.fake_resolver import FakeResolver, fake_resolver
 
-from rrdns.dns.client.replies import Record, Reply
+from rrdns.dns.client.replies import ParsedReply, Record
 from rrdns.features.delegation import queries
 from rrdns.features.delegation.expected import Expected, ExpectedMx, ExpectedZone
 from rrdns.features.delegation.observed import Parent, Referral, Resolution
@@ -74,7 +74,7 @@ async def test_a_node_that_only_a_peer_has_is_no_fault(monkeypatch, at_peer, kin
 async def test_keys_are_fetched_for_a_published_or_cached_ds_record(monkeypatch, ds, keys):
     async def answer(_, name, rrtype, **__):
         record = Record(name, rrtype, 60, b"key" if rrtype == DNSKEY else b"soa")
-        return Reply(NOERROR, [record], [], authoritative=True)
+        return ParsedReply(NOERROR, [record], [], authoritative=True)
 
     monkeypatch.setattr(queries, "query_server", answer)
     zone = ExpectedZone(from_text("mail.test."), {})

@@ -10,7 +10,7 @@ import pytest
 from support.servers.answering import answering
 from support.worlds.configurations import load_text
 
-from rrdns.dns.client.replies import Record, Reply
+from rrdns.dns.client.replies import ParsedReply, Record
 from rrdns.features.peers.comparison import (
     NO_ANSWER,
     AnswerSet,
@@ -25,7 +25,7 @@ from rrdns.features.peers.comparison import (
     peer_answers,
     questions,
 )
-from rrdns.features.peers.model import Kind
+from rrdns.features.peers.model import DifferenceKind
 from rrdns.model.names import to_text
 from rrdns.model.rrtypes import AAAA, DNSKEY, MX, NOERROR, NS, RRSIG, SOA, A
 from rrdns.model.snapshot import Snapshot
@@ -50,16 +50,16 @@ def snapshot(directory: Path, text: str = TEXT) -> Snapshot:
     return make_snapshot(load_text(directory, text), {}, seed=SEEDS.randbytes(16))
 
 
-def named(asked: list[Question], kind: Kind) -> list[Question]:
+def named(asked: list[Question], kind: DifferenceKind) -> list[Question]:
     return [each for each in asked if each.kind is kind]
 
 
 async def test_servers_with_the_same_configuration_say_the_same(tmp_path: Path) -> None:
     here = snapshot(tmp_path)
     asked = list(questions(here, (0.1, 0.9)))
-    assert {each.kind for each in asked} == set(Kind)
-    assert {each.rrtype for each in named(asked, Kind.HOST)} == {A, AAAA}
-    assert {each.rrtype for each in named(asked, Kind.DOMAIN)} == {MX, NS}
+    assert {each.kind for each in asked} == set(DifferenceKind)
+    assert {each.rrtype for each in named(asked, DifferenceKind.HOST)} == {A, AAAA}
+    assert {each.rrtype for each in named(asked, DifferenceKind.DOMAIN)} == {MX, NS}
     async with answering(snapshot(tmp_path, TEXT.replace("12:", "12: "))) as other:
         there = await peer_answers(other.endpoint, asked, here)
     assert all(local_answer(here, each) == there[each] for each in asked)
@@ -69,7 +69,10 @@ async def test_records_missing_on_a_peer_are_described(tmp_path: Path) -> None:
     here = snapshot(tmp_path)
     text = TEXT.replace("filter12: {primary: 192.0.2.12}", "").replace("[a.test]", "[b.test]")
     asked = dict.fromkeys(questions(here, (0.5,)), 1)
-    host, domain = Question(Kind.HOST, b"\3mx1\7example\3com\0", A), named(list(asked), Kind.DOMAIN)
+    host, domain = (
+        Question(DifferenceKind.HOST, b"\3mx1\7example\3com\0", A),
+        named(list(asked), DifferenceKind.DOMAIN),
+    )
     async with answering(snapshot(tmp_path, text)) as other:
         there = await peer_answers(other.endpoint, asked, here)
         assert local_answer(here, host) - there[host] == address_items(["192.0.2.12"])
@@ -79,7 +82,7 @@ async def test_records_missing_on_a_peer_are_described(tmp_path: Path) -> None:
         )
         assert there[domain[0]] == REFUSAL
         other.snapshot = replace(here, zones={})
-        zone = Question(Kind.ZONE, b"\7example\3com\0", SOA)
+        zone = Question(DifferenceKind.ZONE, b"\7example\3com\0", SOA)
         assert (await peer_answers(other.endpoint, [zone], here))[zone] == REFUSAL
         assert in_words(local_answer(here, zone), REFUSAL) == ("the zone", "REFUSED")
 
@@ -128,19 +131,22 @@ async def test_whatever_a_forgotten_reload_leaves_is_reported(
 
 def test_the_letter_case_of_names_makes_no_difference() -> None:
     srv = 33
-    question = Question(Kind.ZONE, b"\1s\0", srv)
+    question = Question(DifferenceKind.ZONE, b"\1s\0", srv)
     texts = [
-        answer_set(Reply(NOERROR, [Record(b"\1s\0", srv, 60, bytes(6) + name)], []), question)
+        answer_set(ParsedReply(NOERROR, [Record(b"\1s\0", srv, 60, bytes(6) + name)], []), question)
         for name in (b"\1A\0", b"\1a\0")
     ]
     assert texts[0] == texts[1] == {Item(Aspect.OTHER, "SRV 0 0 0 a."), Item(Aspect.TTL, "TTL 60")}
 
 
 def test_an_error_or_a_missing_zone_is_a_refusal() -> None:
-    zone, host = Question(Kind.ZONE, b"\1s\0", SOA), Question(Kind.HOST, b"\1s\0", A)
+    zone, host = (
+        Question(DifferenceKind.ZONE, b"\1s\0", SOA),
+        Question(DifferenceKind.HOST, b"\1s\0", A),
+    )
     assert is_refusal(REFUSAL)
-    assert is_refusal(answer_set(Reply(NOERROR, [], []), zone))
-    assert not is_refusal(answer_set(Reply(NOERROR, [], []), host))
+    assert is_refusal(answer_set(ParsedReply(NOERROR, [], []), zone))
+    assert not is_refusal(answer_set(ParsedReply(NOERROR, [], []), host))
     assert not is_refusal(address_items(["192.0.2.1"]))
     assert not is_refusal(NO_ANSWER)
 
@@ -148,13 +154,13 @@ def test_an_error_or_a_missing_zone_is_a_refusal() -> None:
 def test_signatures_that_do_not_hold_now_are_reported() -> None:
     # The other server's clock is a year ahead, or a secondary has had no new version for weeks.
     day, now = 86400, int(time.time())
-    question = Question(Kind.KEY, b"\1s\0", DNSKEY)
+    question = Question(DifferenceKind.KEY, b"\1s\0", DNSKEY)
     key = Record(b"\1s\0", DNSKEY, 60, b"\1\1\3\r" + bytes(64))
 
     def answer(since: int, until: int) -> AnswerSet:
         times = struct.pack("!2I", until, since)
         signature = Record(b"\1s\0", RRSIG, 60, bytes(8) + times + bytes(70))
-        return answer_set(Reply(NOERROR, [key, signature], []), question)
+        return answer_set(ParsedReply(NOERROR, [key, signature], []), question)
 
     valid = answer(now - day, now + day)
     assert len(valid) == 2
@@ -167,13 +173,13 @@ def test_signatures_that_do_not_hold_now_are_reported() -> None:
 async def test_very_many_records_are_sampled(tmp_path: Path) -> None:
     many = ", ".join(f"r{n}: {{type: A, values: [192.0.2.80]}}" for n in range(99))
     text = TEXT.replace("\nprofiles:", f"\n    records: {{{many}}}\nprofiles:")
-    asked = named(list(questions(snapshot(tmp_path, text), (0.1, 0.9))), Kind.ZONE)
+    asked = named(list(questions(snapshot(tmp_path, text), (0.1, 0.9))), DifferenceKind.ZONE)
     assert len(asked) == 3
 
 
 async def test_one_that_says_nothing(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("rrdns.dns.client.direct._TIMEOUT_SECONDS", 0.01)
-    question = Question(Kind.DOMAIN, b"\1a\4test\0", MX)
+    question = Question(DifferenceKind.DOMAIN, b"\1a\4test\0", MX)
     async with answering(snapshot(tmp_path)) as other:
         where = other.endpoint
     assert (await peer_answers(where, [question], other.snapshot))[question] == NO_ANSWER
@@ -181,7 +187,7 @@ async def test_one_that_says_nothing(tmp_path: Path, monkeypatch: pytest.MonkeyP
 
 async def test_a_host_that_is_gone_on_both_servers_is_no_difference(tmp_path: Path) -> None:
     before, now = snapshot(tmp_path), snapshot(tmp_path, TEXT.replace("mx1", "mx9"))
-    gone = next(each for each in questions(before, ()) if each.kind is Kind.HOST)
+    gone = next(each for each in questions(before, ()) if each.kind is DifferenceKind.HOST)
     async with answering(now) as other:
         there = await peer_answers(other.endpoint, [gone], now)
     assert there[gone] == local_answer(now, gone) == {Item(Aspect.ERROR, "NXDOMAIN")}

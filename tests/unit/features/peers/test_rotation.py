@@ -13,13 +13,13 @@ from support.worlds.configurations import load_text
 
 from rrdns.dns.options import Transport
 from rrdns.features.peers.comparison import Question, in_words, local_answer, peer_answers
-from rrdns.features.peers.model import Kind
+from rrdns.features.peers.model import DifferenceKind
 from rrdns.model.names import from_text
 from rrdns.model.rrtypes import A
 from rrdns.model.targets import Override, Verdict
 from rrdns.selection.snapshot import make_snapshot
 
-HOST = Question(Kind.HOST, from_text("mx1.example.com"), A)
+HOST = Question(DifferenceKind.HOST, from_text("mx1.example.com"), A)
 
 
 @pytest.fixture(autouse=True)

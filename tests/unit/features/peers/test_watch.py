@@ -11,7 +11,7 @@ from support.worlds.configurations import FILTERED, load_text
 
 from rrdns.features.peers import watch as otherwatch
 from rrdns.features.peers.comparison import AnswerSet, Aspect, Item, Question, address_items
-from rrdns.features.peers.model import Difference, Kind, PeerState
+from rrdns.features.peers.model import Difference, DifferenceKind, PeerState
 from rrdns.features.peers.watch import OpenDifference, PeerWatch
 from rrdns.model.names import from_text
 from rrdns.model.rrtypes import MX
@@ -49,7 +49,7 @@ async def test_a_difference_counts_after_its_time_and_ends(
         assert other.asked == asked + 2
         assert (watch.state.state, watch.is_sure) == (PeerState.DIFFERS, True)
         assert watch.state.differences == (
-            Difference(Kind.HOST, "mx1.example.com", "192.0.2.11", "192.0.2.12"),
+            Difference(DifferenceKind.HOST, "mx1.example.com", "192.0.2.11", "192.0.2.12"),
         )
         other.snapshot = here
         await watch.recheck()
@@ -121,16 +121,26 @@ TTL_30, TTL_60 = Item(Aspect.TTL, "TTL 30"), Item(Aspect.TTL, "TTL 60")
 @pytest.mark.parametrize(
     ("kind", "here", "there", "about"),
     [
-        (Kind.HOST, {Item(Aspect.ADDRESS, "192.0.2.1"), TTL_60}, {TTL_30}, {"192.0.2.1"}),
-        (Kind.HOST, {TTL_60}, {TTL_30}, {"hosts"}),
-        (Kind.HOST, address_items(["2001:db8::1"]), {Item(Aspect.ERROR, "SERVFAIL")}, {"hosts"}),
-        (Kind.KEY, {Item(Aspect.OTHER, "key 1")}, {Item(Aspect.OTHER, "key 2")}, {"key of a.test"}),
-        (Kind.ZONE, {Item(Aspect.OTHER, "TXT 1.2")}, set(), {"zones"}),
-        (Kind.DOMAIN, set(), {Item(Aspect.ERROR, "REFUSED")}, {"domains"}),
+        (DifferenceKind.HOST, {Item(Aspect.ADDRESS, "192.0.2.1"), TTL_60}, {TTL_30}, {"192.0.2.1"}),
+        (DifferenceKind.HOST, {TTL_60}, {TTL_30}, {"hosts"}),
+        (
+            DifferenceKind.HOST,
+            address_items(["2001:db8::1"]),
+            {Item(Aspect.ERROR, "SERVFAIL")},
+            {"hosts"},
+        ),
+        (
+            DifferenceKind.KEY,
+            {Item(Aspect.OTHER, "key 1")},
+            {Item(Aspect.OTHER, "key 2")},
+            {"key of a.test"},
+        ),
+        (DifferenceKind.ZONE, {Item(Aspect.OTHER, "TXT 1.2")}, set(), {"zones"}),
+        (DifferenceKind.DOMAIN, set(), {Item(Aspect.ERROR, "REFUSED")}, {"domains"}),
     ],
 )
 def test_the_subject_of_a_difference(
-    kind: Kind, here: set[Item], there: set[Item], about: set[str]
+    kind: DifferenceKind, here: set[Item], there: set[Item], about: set[str]
 ) -> None:
     difference = OpenDifference(
         Question(kind, from_text("a.test."), 1), AnswerSet(here), AnswerSet(there), 0.0
@@ -212,16 +222,21 @@ async def test_many_differences_of_one_kind_hide_no_other(tmp_path):
     text = MANY.replace("hosts: {", f"hosts: {{{listed}")
     here = snapshot(tmp_path, text)
     async with answering(snapshot(tmp_path, text.replace("2.11", "2.12"))) as other:
-        known = _saved(Kind.HOST, (f"{name}.example.com" for name in hosts[:100]), rrtype=1)
+        known = _saved(
+            DifferenceKind.HOST, (f"{name}.example.com" for name in hosts[:100]), rrtype=1
+        )
         watch = PeerWatch(other.endpoint, lambda: here, lambda _: 0.0, known)
         other.snapshot = replace(other.snapshot, domains={})
         await watch.compare((0.5,))
     # Hosts are not sampled, so all of them are still compared.
     kinds = Counter(each.kind for each in watch.state.differences)
-    assert kinds == {Kind.HOST: 102, Kind.DOMAIN: 1}
+    assert kinds == {DifferenceKind.HOST: 102, DifferenceKind.DOMAIN: 1}
 
 
 def test_only_some_of_very_many_saved_differences_are_loaded():
-    domains, zones = _saved(Kind.DOMAIN, DOMAINS), _saved(Kind.ZONE, ["example.com"])
+    domains, zones = (
+        _saved(DifferenceKind.DOMAIN, DOMAINS),
+        _saved(DifferenceKind.ZONE, ["example.com"]),
+    )
     watch = PeerWatch(None, lambda: None, lambda _: 0.0, iter(domains + zones))
     assert set(watch.opened) == {*domains[:400], *zones}

@@ -3,7 +3,7 @@
 from support.stages.web import FakeBackend, control_client
 from support.worlds.views import cluster
 
-from rrdns.features.peers.model import Difference, Kind, PeerState, PeerStatus
+from rrdns.features.peers.model import Difference, DifferenceKind, PeerState, PeerStatus
 from rrdns.features.peers.web import document, metrics, table
 from rrdns.model.endpoints import Endpoint
 
@@ -11,7 +11,7 @@ DIFFERS = PeerStatus(
     Endpoint("203.0.113.53", 53),
     PeerState.DIFFERS,
     5.0,
-    (Difference(Kind.HOST, "mx1.example.com", "192.0.2.11", "<b>nothing</b>"),),
+    (Difference(DifferenceKind.HOST, "mx1.example.com", "192.0.2.11", "<b>nothing</b>"),),
 )
 SILENT = PeerStatus(Endpoint("2001:db8::53", 53), PeerState.SILENT, 6.0, trouble="no answer")
 

@@ -3,7 +3,7 @@
 import pytest
 
 from rrdns.features.primaries.catalog import Listing, divided, listing_of, moved
-from rrdns.features.primaries.versions import Version
+from rrdns.features.primaries.versions import ZoneVersion
 from rrdns.model.names import from_text
 from rrdns.model.rrtypes import NS, PTR, SOA, TXT
 from rrdns.model.zones import RRset
@@ -12,12 +12,12 @@ ZONES = b"\x05zones"
 TWO = {(b"\x07version", TXT): RRset(TXT, 0, (b"\x012",))}
 
 
-def _catalog(*members: tuple[bytes, list[str]]) -> Version:
+def _catalog(*members: tuple[bytes, list[str]]) -> ZoneVersion:
     rrsets = {
         (owner, PTR): RRset(PTR, 0, tuple(from_text(name) for name in names))
         for owner, names in members
     }
-    return Version(RRset(SOA, 0, (bytes(22),)), {**TWO, **rrsets})
+    return ZoneVersion(RRset(SOA, 0, (bytes(22),)), {**TWO, **rrsets})
 
 
 def test_members_stand_right_below_zones() -> None:
@@ -42,12 +42,12 @@ def test_the_catalogs_of_old_bind_are_read_too() -> None:
 @pytest.mark.parametrize(
     ("catalog", "why"),
     [
-        (Version(RRset(SOA, 0, (bytes(22),)), {}), "not a version 2 catalog"),
+        (ZoneVersion(RRset(SOA, 0, (bytes(22),)), {}), "not a version 2 catalog"),
         (_catalog((b"\1a" + ZONES, ["a.test", "b.test"])), "several PTR records"),
         (_catalog((b"\1a" + ZONES, ["a.test"]), (b"\1b" + ZONES, ["a.test"])), "member zone twice"),
     ],
 )
-def test_a_broken_catalog_is_refused(catalog: Version, why: str) -> None:
+def test_a_broken_catalog_is_refused(catalog: ZoneVersion, why: str) -> None:
     with pytest.raises(ValueError, match=why):
         listing_of(catalog)
 

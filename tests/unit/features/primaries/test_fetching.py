@@ -12,7 +12,7 @@ from rrdns.features.primaries.client import TransferResult
 from rrdns.features.primaries.fetching import PrimariesUnreachableError, PrimaryFetches
 from rrdns.features.primaries.model import Primary, PrimarySettings, PrimarySource
 from rrdns.features.primaries.transfers import Fault, TransferError
-from rrdns.features.primaries.versions import Version
+from rrdns.features.primaries.versions import ZoneVersion
 from rrdns.features.primaries.zone_state import PrimaryZone
 from rrdns.model.names import Name, from_text
 from rrdns.model.rrtypes import SOA, TXT
@@ -91,7 +91,7 @@ async def test_a_transfer_does_not_run_on_the_main_event_loop(
 ) -> None:
     asking = Asking(monkeypatch)
     soa = RRset(SOA, 60, (bytes(22),))
-    version = Version(soa, {(b"", TXT): RRset(TXT, 60, (bytes(octets),))})
+    version = ZoneVersion(soa, {(b"", TXT): RRset(TXT, 60, (bytes(octets),))})
     asking.held = PrimaryZone().taken(version, time.monotonic())
     await asking.ask("shop.test")
     assert asking.threads == {"transfers"}

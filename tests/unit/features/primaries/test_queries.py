@@ -6,14 +6,14 @@ from support.stages.primary import message, soa
 from rrdns.dns.message import opt_record
 from rrdns.dns.query import question_end
 from rrdns.features.primaries.queries import expires_in, request
-from rrdns.features.primaries.versions import Version
+from rrdns.features.primaries.versions import ZoneVersion
 from rrdns.model.names import from_text
 from rrdns.model.rrtypes import AXFR, IXFR, NS, SOA
 from rrdns.model.zones import RRset
 
 APEX = from_text("shop.test")
 NUMBERS = b"".join(number.to_bytes(4, "big") for number in (4, 3600, 60, 86400, 300))
-OLD = Version(RRset(SOA, 60, (APEX + APEX + NUMBERS,)), {(b"", NS): RRset(NS, 60, (APEX,))})
+OLD = ZoneVersion(RRset(SOA, 60, (APEX + APEX + NUMBERS,)), {(b"", NS): RRset(NS, 60, (APEX,))})
 
 
 def test_a_request_carries_the_local_serial() -> None:

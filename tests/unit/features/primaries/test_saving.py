@@ -12,7 +12,7 @@ from support.waiting import until
 
 from rrdns.features.primaries.saving import PrimarySaves, restored
 from rrdns.features.primaries.store import PrimariesFile
-from rrdns.features.primaries.versions import Version
+from rrdns.features.primaries.versions import ZoneVersion
 from rrdns.features.primaries.zone_state import PrimaryZone
 from rrdns.model.names import Name, from_text
 from rrdns.model.rrtypes import SOA
@@ -30,7 +30,7 @@ async def test_a_write_to_a_full_disk_is_retried(
     held: dict[Name, PrimaryZone] = {}
     saves = PrimarySaves(file, held)
     for name in (SHOP, BANK):
-        held[name] = PrimaryZone().taken(Version(SOA_OF_SHOP, {}), time.monotonic())
+        held[name] = PrimaryZone().taken(ZoneVersion(SOA_OF_SHOP, {}), time.monotonic())
         saves.note(name, is_new=True)
     for _ in range(3):
         await saves.save()
@@ -48,7 +48,7 @@ async def test_an_unexpected_error_is_retried_too(
     tmp_path: Path, caplog: pytest.LogCaptureFixture, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     file = PrimariesFile(tmp_path)
-    held = {SHOP: PrimaryZone().taken(Version(SOA_OF_SHOP, {}), time.monotonic())}
+    held = {SHOP: PrimaryZone().taken(ZoneVersion(SOA_OF_SHOP, {}), time.monotonic())}
     saves = PrimarySaves(file, held)
     saves.note(SHOP, is_new=True)
     with monkeypatch.context() as patch:
@@ -63,7 +63,7 @@ async def test_shutdown_waits_for_a_write_in_progress(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     file, has_begun, may_end = PrimariesFile(tmp_path), threading.Event(), threading.Event()
-    held = {SHOP: PrimaryZone().taken(Version(SOA_OF_SHOP, {}), time.monotonic())}
+    held = {SHOP: PrimaryZone().taken(ZoneVersion(SOA_OF_SHOP, {}), time.monotonic())}
     saves, save = PrimarySaves(file, held), PrimariesFile.save
 
     def slowly(*what: Any) -> None:

@@ -5,7 +5,7 @@ from support.stages.primary import message, soa
 
 from rrdns.features.primaries.model import PrimarySettings
 from rrdns.features.primaries.transfers import Fault, PrimaryTransfer, TransferError
-from rrdns.features.primaries.versions import Version
+from rrdns.features.primaries.versions import ZoneVersion
 from rrdns.features.secondaries.streams import encode
 from rrdns.model.names import from_text
 from rrdns.model.rrtypes import AXFR, IXFR, MX, NS, TXT, A
@@ -18,12 +18,12 @@ MAIL = "shop.test. 300 IN MX 10 Mail.shop.test."
 
 
 def incoming(
-    rrtype: int = AXFR, known: Version | None = None, bounds: PrimarySettings | None = None
+    rrtype: int = AXFR, known: ZoneVersion | None = None, bounds: PrimarySettings | None = None
 ) -> PrimaryTransfer:
     return PrimaryTransfer(APEX, rrtype, 7, bounds or PrimarySettings(), known)
 
 
-def version(*lines: str) -> Version:
+def version(*lines: str) -> ZoneVersion:
     """Return the zone version parsed from a valid response with these records."""
     reader = incoming()
     assert reader.take(message(*lines))

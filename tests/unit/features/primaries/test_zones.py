@@ -10,7 +10,7 @@ from rrdns.config.files.loader import load
 from rrdns.features.hosted_zones.replacing import with_zones
 from rrdns.features.primaries import zones as primaryzones
 from rrdns.features.primaries.model import Primary, PrimarySource
-from rrdns.features.primaries.versions import Version
+from rrdns.features.primaries.versions import ZoneVersion
 from rrdns.features.primaries.zone_state import PrimaryZone
 from rrdns.features.primaries.zones import PrimaryZones, source_changed
 from rrdns.model.names import Name, from_text
@@ -23,10 +23,10 @@ SHOP, CATALOG = from_text("shop.test"), from_text("catalog.test")
 SERVER = RRset(NS, 60, (from_text("ns.panel.test"),))
 START = RRset(SOA, 60, (SHOP + SHOP + (7).to_bytes(4, "big") + b"\0\0\1\0" * 4,))
 WWW = RRset(A, 60, (bytes(4),))
-VERSION = Version(START, {(b"", NS): SERVER, (b"\3www", A): WWW})
+VERSION = ZoneVersion(START, {(b"", NS): SERVER, (b"\3www", A): WWW})
 
 
-def _listing(*names: str, heir: str | None = None, mark: bytes = b"") -> Version:
+def _listing(*names: str, heir: str | None = None, mark: bytes = b"") -> ZoneVersion:
     """Return a catalog that lists `names`, each labelled with its first letter.
 
     `heir` is the catalog that may take over the first member.
@@ -38,7 +38,7 @@ def _listing(*names: str, heir: str | None = None, mark: bytes = b"") -> Version
     }
     if heir is not None:
         members[b"\3coo" + next(iter(members))[0], PTR] = RRset(PTR, 0, (from_text(heir),))
-    return Version(START, {(b"\x07version", TXT): RRset(TXT, 0, (b"\x012",)), **members})
+    return ZoneVersion(START, {(b"\x07version", TXT): RRset(TXT, 0, (b"\x012",)), **members})
 
 
 @pytest.fixture
@@ -148,7 +148,7 @@ def test_members_that_belong_to_others_are_left_out(
 
 
 OTHER, MOVED, STAYS = from_text("other.test"), from_text("a.test"), from_text("b.test")
-Step = dict[Name, Version]
+Step = dict[Name, ZoneVersion]
 
 
 @pytest.mark.parametrize(

@@ -14,7 +14,7 @@ from support.worlds.signing import NOW, signed
 from support.worlds.snapshots import contents, host, snapshot
 from support.worlds.tables import CONFIGURATION, snapshot_of
 
-from rrdns.dns.places import Place
+from rrdns.dns.places import NameLocation
 from rrdns.features.secondaries.contents import records, soa_of, zone_at
 from rrdns.model.names import from_text
 from rrdns.model.rrtypes import TXT
@@ -30,7 +30,7 @@ APEX = from_text("example.com")
 CUSTOMER = from_text("customer.test")
 
 
-def place(found: Snapshot, apex: bytes = APEX) -> Place:
+def place(found: Snapshot, apex: bytes = APEX) -> NameLocation:
     zone = zone_at(found, apex)
     assert zone is not None
     return zone

@@ -32,7 +32,7 @@ from rrdns.dns.query import scan
 from rrdns.features.secondaries import streams
 from rrdns.features.secondaries.differences import followed
 from rrdns.features.secondaries.model import NO_CHANGES, Change, Secondary, TsigKey
-from rrdns.features.secondaries.requests import Report, answer, concerns, updated
+from rrdns.features.secondaries.requests import TransferOutcome, answer, concerns, updated
 from rrdns.model.names import from_text
 from rrdns.model.rrtypes import A
 from rrdns.model.snapshot import PeerCopies, Snapshot
@@ -47,7 +47,7 @@ def test_a_zone_is_transferred_with_aa() -> None:
     assert "mx3.example.com. 60 IN A 192.0.2.31" in [record.to_text() for record in records]
     assert messages[0].flags & dns.flags.AA
     serial = snapshot.zones[APEX].contents.soa.serial
-    assert found.report == Report("axfr", "ok", APEX, serial, FLEET)
+    assert found.report == TransferOutcome("axfr", "ok", APEX, serial, FLEET)
 
 
 def test_an_opt_is_answered_with_an_opt() -> None:
@@ -98,7 +98,7 @@ def test_the_catalog_lists_every_zone_and_domain() -> None:
     assert listed == {
         "example.com.", "wild.example.", "customer.test.", "sub.example.com.", "wild.test.",
     }  # fmt: skip
-    assert found.report == Report("axfr", "ok", CATALOG.name, 9, FLEET)
+    assert found.report == TransferOutcome("axfr", "ok", CATALOG.name, 9, FLEET)
 
 
 @pytest.mark.parametrize("tcp", [True, False])
@@ -106,7 +106,7 @@ def test_the_catalogs_soa_is_for_secondaries(tcp: bool) -> None:
     question = dns.message.make_query("catalog.example.com", "SOA")
     found, messages = ask(world(), question, tcp=tcp)
     assert messages[0].answer[0][0].serial == 9
-    assert found.report == Report("soa", "ok", CATALOG.name, 9, FLEET, is_question=True)
+    assert found.report == TransferOutcome("soa", "ok", CATALOG.name, 9, FLEET, is_question=True)
     question = dns.message.make_query("catalog.example.com", "SOA")
     assert rcode(ask(world(), question, None, tcp=tcp)[1]) == "REFUSED"
 
@@ -117,7 +117,7 @@ def test_the_catalogs_soa_is_for_secondaries(tcp: bool) -> None:
 def test_the_catalog_serves_its_changes(known: int, kind: str, count: int) -> None:
     found, messages = ask(world(), ixfr(known, "catalog.example.com"))
     assert len(messages[0].answer) == count
-    assert found.report == Report(kind, "ok", CATALOG.name, 9, FLEET)
+    assert found.report == TransferOutcome(kind, "ok", CATALOG.name, 9, FLEET)
 
 
 def test_a_zone_with_a_journal_serves_its_changes() -> None:
@@ -128,7 +128,7 @@ def test_a_zone_with_a_journal_serves_its_changes() -> None:
     change = Change(before.rdata(APEX), soa.rdata(APEX), (), ((b"\3new", new),))
     snapshot = replace(snapshot, journals={APEX: followed(NO_CHANGES, change)})
     found, messages = ask(snapshot, ixfr(before.serial))
-    assert found.report == Report("ixfr", "ok", APEX, soa.serial, FLEET)
+    assert found.report == TransferOutcome("ixfr", "ok", APEX, soa.serial, FLEET)
     assert [record.rdtype.name for record in messages[0].answer] == [
         "SOA",
         "SOA",
@@ -150,7 +150,7 @@ def test_over_udp_an_ixfr_gets_the_soa_alone() -> None:
 def test_an_axfr_needs_tcp() -> None:
     found, messages = ask(world(), axfr(), tcp=False)
     assert rcode(messages) == "REFUSED"
-    assert found.report == Report("axfr", "udp", APEX, key=FLEET)
+    assert found.report == TransferOutcome("axfr", "udp", APEX, key=FLEET)
 
 
 @pytest.mark.parametrize(
@@ -164,7 +164,7 @@ def test_an_axfr_needs_tcp() -> None:
 def test_an_ixfr_without_a_serial_is_malformed(message: dns.message.Message) -> None:
     found, messages = ask(world(), message)
     assert rcode(messages) == "FORMERR"
-    assert found.report == Report("ixfr", "formerr", APEX, key=FLEET)
+    assert found.report == TransferOutcome("ixfr", "formerr", APEX, key=FLEET)
 
 
 def test_an_ixfr_of_another_zones_serial_is_malformed() -> None:
@@ -180,7 +180,7 @@ def test_an_ixfr_of_another_zones_serial_is_malformed() -> None:
 def test_secondaries_learn_that_a_zone_is_not_ours(name: str) -> None:
     found, messages = ask(world(), axfr(name))
     assert rcode(messages) == "NOTAUTH"
-    assert found.report == Report("axfr", "notauth", from_text(name), key=FLEET)
+    assert found.report == TransferOutcome("axfr", "notauth", from_text(name), key=FLEET)
 
 
 def test_a_client_at_its_transfer_limit_gets_no_long_transfer(
@@ -192,7 +192,7 @@ def test_a_client_at_its_transfer_limit_gets_no_long_transfer(
     monkeypatch.setattr(streams, "MESSAGE_BYTES", 200)
     found, messages = ask(world(), axfr(), busy=True)
     assert rcode(messages) == "SERVFAIL"
-    assert found.report == Report("axfr", "busy", APEX, key=FLEET)
+    assert found.report == TransferOutcome("axfr", "busy", APEX, key=FLEET)
 
 
 def test_ordinary_queries_are_signed_where_they_were() -> None:
@@ -273,7 +273,7 @@ def test_a_wrong_signature_is_notauth(rrtype: str) -> None:
     assert reply[3] & 15 == dns.rcode.NOTAUTH
     assert found.chain is None
     # A failed SOA query is reported too, because the secondary then never tries the transfer.
-    told = None if rrtype == "A" else Report(rrtype.lower(), "badsig", APEX)
+    told = None if rrtype == "A" else TransferOutcome(rrtype.lower(), "badsig", APEX)
     assert found.report == told
 
 
@@ -287,7 +287,7 @@ def test_a_malformed_signature_is_formerr() -> None:
     found = answer(packet[:-1] + b"\1", query, world(), asker, 0, rotation=lambda *_: 0)
     (reply,) = found.messages
     assert reply[3] & 15 == dns.rcode.FORMERR
-    assert found.report == Report("axfr", "formerr", APEX)
+    assert found.report == TransferOutcome("axfr", "formerr", APEX)
 
 
 def test_unrelated_requests_are_not_handled() -> None:

@@ -11,7 +11,7 @@ from rrdns.dns.options import Asker, Transport
 from rrdns.dns.query import scan
 from rrdns.dns.responder import respond_to
 from rrdns.features.secondaries.model import Secondary, TsigKey
-from rrdns.features.secondaries.requests import Report, concerns
+from rrdns.features.secondaries.requests import TransferOutcome, concerns
 
 
 def test_a_secondary_sees_the_newest_signatures_of_a_domain() -> None:
@@ -37,7 +37,7 @@ def test_a_secondary_sees_the_newest_signatures_of_a_domain() -> None:
 def test_a_zone_whose_key_is_gone_is_not_transferred() -> None:
     found, messages = ask(replace(world(), withheld=frozenset({APEX})), axfr())
     assert rcode(messages) == "SERVFAIL"
-    assert found.report == Report("axfr", "withheld", APEX, key=FLEET)
+    assert found.report == TransferOutcome("axfr", "withheld", APEX, key=FLEET)
 
 
 def test_a_secondary_without_a_key_sees_the_newest_signatures_too() -> None:
