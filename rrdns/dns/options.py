@@ -23,7 +23,7 @@ class Transport(StrEnum):
 
 
 @dataclass(frozen=True, slots=True)
-class Asker:
+class QueryContext:
     """The client and the time of a query: `client` is the packed address."""
 
     transport: Transport
@@ -45,7 +45,7 @@ def cookie_time(unix_now: float) -> int:
 def reply_options(
     edns: Edns,
     snapshot: Snapshot,
-    asker: Asker,
+    context: QueryContext,
     ede: int | None = None,
     expire_seconds: int | None = None,
 ) -> bytes:
@@ -71,9 +71,11 @@ def reply_options(
     if edns.cookie is not None and snapshot.cookie_secrets:
         options += _option(
             OPTION_COOKIE,
-            cookie.reply_option(edns.cookie, asker.client, asker.unix_now, snapshot.cookie_secrets),
+            cookie.reply_option(
+                edns.cookie, context.client, context.unix_now, snapshot.cookie_secrets
+            ),
         )
-    if OPTION_KEEPALIVE in given and asker.transport is Transport.TCP:
+    if OPTION_KEEPALIVE in given and context.transport is Transport.TCP:
         timeout = round(snapshot.tcp_idle_timeout_seconds * _KEEPALIVE_UNITS_PER_SECOND)
         options += _option(OPTION_KEEPALIVE, min(timeout, 0xFFFF).to_bytes(2, "big"))
     return options if ede is None else options + extended_error(ede)

@@ -12,7 +12,7 @@ from ipaddress import collapse_addresses
 from operator import attrgetter
 from weakref import ref
 
-from rrdns.dns.options import Asker, Transport, reply_options
+from rrdns.dns.options import QueryContext, Transport, reply_options
 from rrdns.dns.query import Edns
 from rrdns.model.domains import DomainMap
 from rrdns.model.rrtypes import RCODE_MNEMONICS

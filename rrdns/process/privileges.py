@@ -50,7 +50,7 @@ def become(name: str, *, directories: Iterable[str], readable: Iterable[str]) ->
     try:
         for directory in directories:
             _give(Path(directory), user)
-        renounce()
+        drop_capabilities()
         os.initgroups(name, user.pw_gid)
         os.setresgid(user.pw_gid, user.pw_gid, user.pw_gid)
         # Once no uid is 0, the kernel clears the other capability sets (capabilities(7)).
@@ -81,7 +81,7 @@ def create_as_root(directory: Path, mode: int) -> None:
             directory.mkdir(mode=mode, parents=True)
 
 
-def renounce() -> None:
+def drop_capabilities() -> None:
     """Drop the capability bounding set and set no_new_privs; raises OSError without root.
 
     This affects only the calling thread and the threads and programs that it starts later, so call

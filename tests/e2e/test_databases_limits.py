@@ -48,7 +48,7 @@ async def test_a_query_that_takes_too_long_ends_in_the_database_too(
         connection.exec_driver_sql(running.locks.format("domains"))
         with pytest.raises(FetchError, match="the query took too long") as caught:
             await _fetcher(_with_password(running.url), "select name from domains").fetch()
-        assert caught.value.trouble is FailureReason.TIMEOUT
+        assert caught.value.reason is FailureReason.TIMEOUT
         with running._engine.connect() as other:
             assert not other.exec_driver_sql(running.waiting).scalar()
 

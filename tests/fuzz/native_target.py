@@ -3,7 +3,7 @@
 from collections.abc import Sequence
 
 from fuzz.inputs import NOW
-from rrdns.dns.options import Asker, Transport
+from rrdns.dns.options import QueryContext, Transport
 from rrdns.dns.responder import respond
 from rrdns.executor._native import MISS, RESPONSE, SHORT, NativeExecutor, NativeLimits, NativeTable
 from rrdns.model.snapshot import Snapshot
@@ -68,8 +68,8 @@ class NativeTarget:
         executor = NativeExecutor(self._table)
         executor.set_time(NOW)
         said = executor.execute(packet, slot, client)
-        asker = Asker(Transport(SLOTS[slot][0]), client, executor.cookie_time)
-        expected = respond(packet, self._snapshot, asker, rotation=lambda _host, _rrtype: 0)
+        context = QueryContext(Transport(SLOTS[slot][0]), client, executor.cookie_time)
+        expected = respond(packet, self._snapshot, context, rotation=lambda _host, _rrtype: 0)
         assert said is None or said == expected
 
     def _publish(self) -> None:

@@ -12,7 +12,7 @@ from support.stages.executors import BUILT
 
 from fuzz.inputs import NOW
 from rrdns.config.files.loader import load
-from rrdns.dns.options import Asker, Transport, cookie_time
+from rrdns.dns.options import QueryContext, Transport, cookie_time
 from rrdns.dns.query import limit_bytes, scan
 from rrdns.dns.responder import respond
 from rrdns.executor.python import PythonExecutor
@@ -65,16 +65,16 @@ class PacketTarget:
         how, packet = data[0] if data else 0, data[1:]
         slot, client = how & 3, _CLIENTS[(how & 1) * 2 + (how >> 2 & 1)]
         unix_now = NOW + (how >> 3) * 20
-        asker = Asker(Transport(SLOTS[slot][0]), client, cookie_time(unix_now))
+        context = QueryContext(Transport(SLOTS[slot][0]), client, cookie_time(unix_now))
         query = scan(packet)
         assert (query is None) == (len(packet) < 12 or packet[2] >= 0x80)
-        reply = respond(packet, self._snapshot, asker, rotation=self._rotation)
+        reply = respond(packet, self._snapshot, context, rotation=self._rotation)
         for executor in self._executors:
             executor.set_time(unix_now)
             said = executor.execute(packet, slot, client)
             if said is None:
                 self.misses += 1
-                said = respond(packet, self._snapshot, asker, rotation=executor.turn)
+                said = respond(packet, self._snapshot, context, rotation=executor.turn)
             else:
                 self.hits += 1
             assert said == reply
@@ -82,7 +82,7 @@ class PacketTarget:
         if reply is None or query is None:
             return
         most = 65535
-        if asker.transport is Transport.UDP:
+        if context.transport is Transport.UDP:
             most = limit_bytes(query.edns, self._snapshot.udp_payload)
         check_reply(packet, reply, most)
         assert reply[12 : 12 + len(query.question)] == query.question
@@ -188,13 +188,13 @@ class StreamTarget:
         assert not server.dropped
 
     def _expected(self, stream: bytes) -> bytes:
-        asker = Asker(Transport.TCP, bytes([127, 0, 0, 1]), NOW)
+        context = QueryContext(Transport.TCP, bytes([127, 0, 0, 1]), NOW)
         said = b""
         while len(stream) >= 2:
             end = 2 + int.from_bytes(stream[:2], "big")
             if end > len(stream):
                 break
-            reply = respond(stream[2:end], self._snapshot, asker, rotation=self._rotation)
+            reply = respond(stream[2:end], self._snapshot, context, rotation=self._rotation)
             if reply is not None:
                 said += struct.pack("!H", len(reply)) + reply
             stream = stream[end:]

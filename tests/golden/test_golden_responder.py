@@ -11,7 +11,7 @@ from golden.case import CLIENT, Case, check
 from golden.cases import CASES
 from golden.options import OPTIONS
 from rrdns.dns.lookup import Rotation
-from rrdns.dns.options import Asker, Transport
+from rrdns.dns.options import QueryContext, Transport
 from rrdns.dns.responder import respond
 from rrdns.executor.python import PythonExecutor
 from rrdns.model.snapshot import Snapshot
@@ -36,13 +36,13 @@ def golden_table(golden_snapshot: Snapshot) -> Table:
 
 @TRANSPORTS
 def test_the_responder_answers(golden_snapshot: Snapshot, transport: Transport) -> None:
-    asker = Asker(transport, CLIENT, NOW)
+    context = QueryContext(transport, CLIENT, NOW)
 
     def answers(case: Case) -> None:
         packet = case.sent(NOW)
         # The set removes duplicates: most replies do not depend on the round-robin position.
         for reply in {
-            respond(packet, golden_snapshot, asker, rotation=at(index)) for index in range(3)
+            respond(packet, golden_snapshot, context, rotation=at(index)) for index in range(3)
         }:
             check(case, reply, tcp=transport is Transport.TCP, unix_now=NOW)
 
@@ -53,7 +53,7 @@ def test_the_responder_answers(golden_snapshot: Snapshot, transport: Transport) 
 def test_the_table_has_the_responders_bytes(
     make_executor: Maker, golden_snapshot: Snapshot, golden_table: Table, transport: Transport
 ) -> None:
-    slot, asker = SLOTS.index((str(transport), "ipv4")), Asker(transport, CLIENT, NOW)
+    slot, context = SLOTS.index((str(transport), "ipv4")), QueryContext(transport, CLIENT, NOW)
 
     def answers_alike(case: Case) -> None:
         executor = make_executor(golden_table)
@@ -66,7 +66,7 @@ def test_the_table_has_the_responders_bytes(
             assert reply is not None or not case.hit
             assert reply is None or case.hit or not isinstance(executor, PythonExecutor)
             if reply is not None:
-                assert reply == respond(sent, golden_snapshot, asker, rotation=at(index))
+                assert reply == respond(sent, golden_snapshot, context, rotation=at(index))
 
     assert wrong(NAMED, answers_alike) == {}
 
@@ -78,7 +78,9 @@ def test_nothing_is_disclosed_unless_configured(
     silent = replace(golden_snapshot, identity=None, version=None, cookie_secrets=())
 
     def tells_nothing(case: Case) -> None:
-        reply = respond(case.sent(NOW), silent, Asker(transport, CLIENT, NOW), rotation=at(0))
+        reply = respond(
+            case.sent(NOW), silent, QueryContext(transport, CLIENT, NOW), rotation=at(0)
+        )
         untold = replace(case, options=())
         if case.name.startswith("CH ") and "status" not in case.name:
             untold = replace(untold, rcode="REFUSED", aa=False, answer=())
@@ -101,7 +103,7 @@ def test_a_plan_that_is_remembered_answers_alike(
     # Use one executor for all cases, to check that state from one packet never affects the next.
     executor = make_executor(golden_table)
     executor.set_time(NOW)
-    asker = Asker(Transport.UDP, CLIENT, NOW)
+    context = QueryContext(Transport.UDP, CLIENT, NOW)
     turns: dict[tuple[bytes, int], int] = {}
 
     def rotation(host: bytes, rrtype: int) -> int:
@@ -114,9 +116,9 @@ def test_a_plan_that_is_remembered_answers_alike(
         sent = whole[:12] + ask_again(whole[12:end]) + whole[end:]
         reply = executor.execute(sent, 0, CLIENT)
         if reply is not None:
-            assert reply == respond(sent, golden_snapshot, asker, rotation=rotation)
+            assert reply == respond(sent, golden_snapshot, context, rotation=rotation)
         else:
             # A query without a precompiled answer must also advance the executor's round-robin
             # position.
-            respond(sent, golden_snapshot, asker, rotation=executor.turn)
-            respond(sent, golden_snapshot, asker, rotation=rotation)
+            respond(sent, golden_snapshot, context, rotation=executor.turn)
+            respond(sent, golden_snapshot, context, rotation=rotation)

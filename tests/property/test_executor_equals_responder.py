@@ -23,7 +23,7 @@ from support.worlds.strategies import (
 
 from rrdns.config.files.loader import load
 from rrdns.dns.lookup import OutcomeKind, lookup
-from rrdns.dns.options import Asker, Transport, cookie_time
+from rrdns.dns.options import QueryContext, Transport, cookie_time
 from rrdns.dns.query import limit_bytes, scan
 from rrdns.dns.responder import respond
 from rrdns.executor.rotation import continuation
@@ -73,21 +73,21 @@ class Turns:
             self.steps[one.host, one.rrtype] = positions[step % len(positions)]
 
 
-def _asker(asked: Asked, unix_now: int = NOW) -> Asker:
-    return Asker(Transport.TCP if asked.tcp else Transport.UDP, asked.client, unix_now)
+def _context(asked: Asked, unix_now: int = NOW) -> QueryContext:
+    return QueryContext(Transport.TCP if asked.tcp else Transport.UDP, asked.client, unix_now)
 
 
 def _compare(
     executors: Sequence[Executor], snapshot: Snapshot, asked: Asked, rotation: Turns
 ) -> None:
-    asker = _asker(asked, cookie_time(NOW + asked.seconds))
-    expected = respond(asked.packet, snapshot, asker, rotation=rotation)
+    context = _context(asked, cookie_time(NOW + asked.seconds))
+    expected = respond(asked.packet, snapshot, context, rotation=rotation)
     for executor in executors:
         executor.set_time(NOW + asked.seconds)
         said = executor.execute(asked.packet, _TCP if asked.tcp else _UDP, asked.client)
         if said is None:
             # Without a precompiled answer, the responder uses the executor's round-robin position.
-            said = respond(asked.packet, snapshot, asker, rotation=executor.turn)
+            said = respond(asked.packet, snapshot, context, rotation=executor.turn)
         assert said == expected
 
 
@@ -142,7 +142,7 @@ def test_a_reply_respects_its_size_limit_and_the_query(data: st.DataObject) -> N
     snapshot = make_snapshot(config, {})
     asked = data.draw(queries())
     query = scan(asked.packet)
-    reply = respond(asked.packet, snapshot, _asker(asked), rotation=Turns())
+    reply = respond(asked.packet, snapshot, _context(asked), rotation=Turns())
     if query is None:
         assert reply is None
         return
@@ -168,7 +168,7 @@ def test_a_configured_host_has_an_address_whatever_its_nodes_do(data: st.DataObj
         assert set(kinds) <= {OutcomeKind.ANSWER, OutcomeKind.NODATA}
         for rrtype in (A, AAAA, MX):
             query = b"\0\0\0\0\0\1\0\0\0\0\0\0" + host.name + rrtype.to_bytes(2, "big") + b"\0\1"
-            reply = respond(query, snapshot, Asker(Transport.UDP), rotation=Turns())
+            reply = respond(query, snapshot, QueryContext(Transport.UDP), rotation=Turns())
             assert reply is not None
             assert reply[3] & 0x0F not in (SERVFAIL, NXDOMAIN)
 

@@ -13,7 +13,7 @@ from support.wire.validating import Trust, check_reply, question
 from support.worlds.signing import NOW, signed
 from support.worlds.snapshots import contents, host, snapshot
 
-from rrdns.dns.options import Asker, Transport
+from rrdns.dns.options import QueryContext, Transport
 from rrdns.dns.responder import respond
 from rrdns.model.names import Name, from_text, suffix_offsets, to_text
 from rrdns.model.rrtypes import DNSKEY, REFUSED, type_number
@@ -139,16 +139,18 @@ def test_every_answer_of_a_signed_zone_validates(seed: int) -> None:
     for _ in range(QUESTIONS):
         name, rrtype, turn = _name(dice), dice.choice(TYPES), dice.randint(0, 3)
         asked = question(from_text(name.lower()), type_number(rrtype))
-        reply = respond(asked, world, Asker(Transport.TCP), rotation=partial(_still, turn))
+        reply = respond(asked, world, QueryContext(Transport.TCP), rotation=partial(_still, turn))
         unsigned = asked[:-4] + bytes(4)
         for packet in (asked, unsigned):
-            expected = respond(packet, world, Asker(Transport.TCP), rotation=partial(_still, 0))
+            expected = respond(
+                packet, world, QueryContext(Transport.TCP), rotation=partial(_still, 0)
+            )
             for executor in executors:
                 assert _set(executor.execute(packet, TCP)) in (None, _set(expected)), name
         if rrtype not in ADDED:
             # A query without the DO bit gets the same answer as from an unsigned zone.
             plain = respond(
-                unsigned, never_signed, Asker(Transport.TCP), rotation=partial(_still, 0)
+                unsigned, never_signed, QueryContext(Transport.TCP), rotation=partial(_still, 0)
             )
             assert plain == expected, name
         assert reply is not None

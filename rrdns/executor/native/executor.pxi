@@ -144,7 +144,7 @@ cdef class NativeExecutor:
 
     def execute(self, bytes packet, uint32_t slot, bytes client=bytes(4)):
         cdef int32_t size
-        check_asker(slot, client)
+        check_client(slot, client)
         if len(packet) > SCRATCH:
             return None
         memcpy(self._scratch, <const uint8_t *> packet, len(packet))
@@ -157,7 +157,7 @@ cdef class NativeExecutor:
     def execute_within(self, bytes packet, uint32_t capacity, uint32_t slot, bytes client=bytes(4)):
         cdef uint8_t *buffer
         cdef int32_t size
-        check_asker(slot, client)
+        check_client(slot, client)
         if capacity < len(packet):
             raise ValueError("a buffer has room for its packet")
         buffer = copy_of(packet, capacity)
@@ -182,7 +182,7 @@ cdef class NativeExecutor:
     def limit(self, bytes client, bytes packet, bytes reply, int64_t now, uint32_t wildcard_at):
         cdef uint8_t *buffer
         cdef uint32_t size
-        check_asker(0, client)
+        check_client(0, client)
         if len(reply) < HEADER:
             raise ValueError("a reply has a header")
         read_packet(self.state, &self.state.own, packet, len(packet))
@@ -256,7 +256,7 @@ cdef uint8_t *copy_of(bytes octets, size_t capacity) except NULL:
     return buffer
 
 
-cdef void check_asker(uint32_t slot, bytes client) except *:
+cdef void check_client(uint32_t slot, bytes client) except *:
     if slot >= SLOT_COUNT or len(client) not in (4, 16):
         raise ValueError("a slot is from 0 to 3, and a packed address has 4 or 16 bytes")
 

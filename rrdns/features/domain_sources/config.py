@@ -54,7 +54,7 @@ class Origin(Model, ABC):
         """The source's name for logs, metrics and pages: it has no secret."""
 
     @property
-    def decisive(self) -> tuple[str, ...]:
+    def identity(self) -> tuple[str, ...]:
         """The values that identify the list, such as URL and query; they may contain secrets."""
         return (self.shown,)
 
@@ -103,6 +103,6 @@ def read_sources(
                 number += 1
                 unique = f"{origin.shown}#{number}"
             checked = origin.checked(SourceLocation(report, ("domains", index, key), directory))
-            digest = source_digest(checked.decisive, origin.account)
+            digest = source_digest(checked.identity, origin.account)
             sources[unique] = Source(unique, entry.profile, checked, origin.shown_before, digest)
     return tuple(sources.values())

@@ -7,7 +7,7 @@ from collections.abc import Callable
 from functools import partial
 
 from rrdns.dns.message import Reply
-from rrdns.dns.options import Asker
+from rrdns.dns.options import QueryContext
 from rrdns.dns.query import Query
 from rrdns.dns.responder import encode_response
 from rrdns.dns.tsig import Chain, check, refuse
@@ -43,30 +43,30 @@ class PeerListener:
         self._is_closed = True
         self.tasks.cancel()
 
-    def receive(self, packet: bytes, query: Query, asker: Asker) -> bytes | Later:
+    def receive(self, packet: bytes, query: Query, context: QueryContext) -> bytes | Later:
         """Return a refusal, or the function that carries out the request; for any thread.
 
         Only a request with a valid signature reaches the main event loop.
         """
         secret, snapshot = PEERS.of(self._publisher.config).secret, self._publisher.table.snapshot
         if secret is None:
-            return encode_response(query, Reply(REFUSED), snapshot, asker)
+            return encode_response(query, Reply(REFUSED), snapshot, context)
         key, now = tsig_key(secret), int(time.time())
         checked = check(packet, query.tsig_at, {key.name: key}, now)
         if checked is None:
-            return encode_response(query, Reply(FORMERR), snapshot, asker)
+            return encode_response(query, Reply(FORMERR), snapshot, context)
         if checked.error or checked.chain is None:
-            return refuse(encode_response(query, Reply(NOTAUTH), snapshot, asker), checked, now)
-        return partial(self._start, query, asker, checked.chain)
+            return refuse(encode_response(query, Reply(NOTAUTH), snapshot, context), checked, now)
+        return partial(self._start, query, context, checked.chain)
 
     def _start(
-        self, query: Query, asker: Asker, chain: Chain, send: Callable[[bytes], None]
+        self, query: Query, context: QueryContext, chain: Chain, send: Callable[[bytes], None]
     ) -> None:
         async def reply() -> None:
             result = await self._carry_out(query)
             result["ticket"] = self._tickets.issue(time.monotonic())
             snapshot = self._publisher.table.snapshot
-            message = encode_response(query, encode_reply(result), snapshot, asker, chain.octets)
+            message = encode_response(query, encode_reply(result), snapshot, context, chain.octets)
             send(chain.sign(message, int(time.time())))
 
         def begin() -> None:

@@ -11,7 +11,7 @@ from functools import partial
 
 from rrdns.dns.lookup import Rotation
 from rrdns.dns.message import Reply, opt_record
-from rrdns.dns.options import Asker, Transport, reply_options
+from rrdns.dns.options import QueryContext, Transport, reply_options
 from rrdns.dns.query import (
     HEADER_BYTES,
     OPCODE_NOTIFY,
@@ -126,7 +126,7 @@ def answer(
     packet: bytes,
     query: Query,
     snapshot: Snapshot,
-    asker: Asker,
+    context: QueryContext,
     unix_now: int,
     *,
     rotation: Rotation,
@@ -143,14 +143,14 @@ def answer(
     if query.tsig_at:
         checked = check(packet, query.tsig_at, transfers.keys, unix_now)
         if checked is None:
-            return _refused(query, snapshot, asker, FORMERR, "formerr", wants_zone=wants_zone)
+            return _refused(query, snapshot, context, FORMERR, "formerr", wants_zone=wants_zone)
         if checked.error:
             why = ERROR_MNEMONICS[checked.error].lower()
             # Report failed SOA queries too: a secondary sends one before each transfer, and gives
             # up if it fails.
             gets_notify = wants_zone or (query.opcode == OPCODE_QUERY and query.rrtype == SOA)
             refusal = _refused(
-                query, snapshot, asker, NOTAUTH, why, chain=checked.chain, wants_zone=gets_notify
+                query, snapshot, context, NOTAUTH, why, chain=checked.chain, wants_zone=gets_notify
             )
             signed = (refuse(message, checked, unix_now) for message in refusal.messages)
             if query.opcode == OPCODE_NOTIFY:
@@ -160,33 +160,37 @@ def answer(
             return Answer(signed, None, refusal.report)
         chain = checked.chain
     if query.opcode == OPCODE_NOTIFY and snapshot.feeds:
-        return _notified(query, snapshot, asker, chain)
+        return _notified(query, snapshot, context, chain)
     if query.opcode == OPCODE_UPDATE and chain is not None and chain.key == transfers.acme:
         update = read_update(packet, query, snapshot.zones.get(query.name))
         return Answer(iter(()), chain, update=update)
     key = None if chain is None else chain.key
-    if wants_zone or _refreshes(query, snapshot, asker.client, key):
-        return _zone(packet, query, snapshot, asker, chain, is_busy=is_busy)
+    if wants_zone or _refreshes(query, snapshot, context.client, key):
+        return _zone(packet, query, snapshot, context, chain, is_busy=is_busy)
     if (version := _version(query, snapshot, key)) is not None:
         return Answer(streams.messages(query, version, b""), chain)
     reserved = 0 if chain is None else chain.octets
-    reply = respond_to(query, snapshot, asker, rotation=rotation, reserved_bytes=reserved)
+    reply = respond_to(query, snapshot, context, rotation=rotation, reserved_bytes=reserved)
     if query.opcode == OPCODE_UPDATE and chain is not None:
         return Answer(iter([reply]), chain, rejected_key=(chain.key.name, "otherkey"))
     return Answer(iter([reply]), chain)
 
 
 def updated(
-    query: Query, snapshot: Snapshot, asker: Asker, chain: Chain, rcode: int, unix_now: int
+    query: Query, snapshot: Snapshot, context: QueryContext, chain: Chain, rcode: int, unix_now: int
 ) -> bytes:
     """Return the signed response to a dynamic update that ended with `rcode`."""
-    return chain.sign(encode_response(query, Reply(rcode), snapshot, asker, chain.octets), unix_now)
+    return chain.sign(
+        encode_response(query, Reply(rcode), snapshot, context, chain.octets), unix_now
+    )
 
 
-def _notified(query: Query, snapshot: Snapshot, asker: Asker, chain: Chain | None) -> Answer:
+def _notified(
+    query: Query, snapshot: Snapshot, context: QueryContext, chain: Chain | None
+) -> Answer:
     """Answer a NOTIFY (RFC 1996, section 3)."""
-    rcode = judge(query, snapshot, asker.client, None if chain is None else chain.key)
-    reply = encode_response(query, Reply(rcode, authoritative=rcode == NOERROR), snapshot, asker)
+    rcode = judge(query, snapshot, context.client, None if chain is None else chain.key)
+    reply = encode_response(query, Reply(rcode, authoritative=rcode == NOERROR), snapshot, context)
     if query.rrtype != SOA:
         return Answer(iter([reply]), chain)
     ignored = None if rcode == NOERROR else why_ignored(query.name, snapshot)
@@ -224,14 +228,14 @@ def _refreshes(query: Query, snapshot: Snapshot, client: bytes, key: TsigKey | N
 def _refused(
     query: Query,
     snapshot: Snapshot,
-    asker: Asker,
+    context: QueryContext,
     rcode: int,
     why: str,
     chain: Chain | None = None,
     *,
     wants_zone: bool = True,
 ) -> Answer:
-    reply = encode_response(query, Reply(rcode), snapshot, asker)
+    reply = encode_response(query, Reply(rcode), snapshot, context)
     key = None if chain is None else chain.key
     report = TransferOutcome(_KINDS[query.rrtype], why, query.name, key=key) if wants_zone else None
     return Answer(iter([reply]), chain, report)
@@ -254,30 +258,30 @@ def _zone(
     packet: bytes,
     query: Query,
     snapshot: Snapshot,
-    asker: Asker,
+    context: QueryContext,
     chain: Chain | None,
     *,
     is_busy: bool,
 ) -> Answer:
     transfers = snapshot.transfers
     assert transfers is not None  # noqa: S101
-    refused = partial(_refused, query, snapshot, asker, chain=chain)
+    refused = partial(_refused, query, snapshot, context, chain=chain)
     key = None if chain is None else chain.key
-    if not may_transfer(transfers, asker.client, key, query.name):
+    if not may_transfer(transfers, context.client, key, query.name):
         return refused(REFUSED, "refused")
     source = _source(query, snapshot)
     if source is None:
         return refused(NOTAUTH, "notauth")
-    if query.rrtype == AXFR and asker.transport is Transport.UDP:
+    if query.rrtype == AXFR and context.transport is Transport.UDP:
         return refused(REFUSED, "udp")
     if source.withheld is not None:
         return refused(SERVFAIL, source.withheld)
     copies = snapshot.peer_copies
-    if query.rrtype != SOA and copies.has_later_zone(snapshot, query.name, asker.client):
+    if query.rrtype != SOA and copies.has_later_zone(snapshot, query.name, context.client):
         return refused(SERVFAIL, "outdated")
     serial = serial_of(source.soa.rdatas[0])
     apex = streams.apex_reference(query.question, query.name)
-    opt = _opt(query, snapshot, asker, source.soa)
+    opt = _opt(query, snapshot, context, source.soa)
     if query.rrtype == SOA:
         report = TransferOutcome("soa", "ok", query.name, serial, key, is_question=True)
         rows = _soa_answer(query, snapshot, source.soa, apex)
@@ -289,8 +293,8 @@ def _zone(
     if client_serial is not None:
         changes = since(source.journal, client_serial, source.soa.rdatas[0])
         is_catalog = query.name == snapshot.catalog_name
-        has_other_base = is_catalog and copies.has_other_catalog(client_serial, asker.client)
-        if not is_newer(serial, client_serial) or asker.transport is Transport.UDP:
+        has_other_base = is_catalog and copies.has_other_catalog(client_serial, context.client)
+        if not is_newer(serial, client_serial) or context.transport is Transport.UDP:
             # Send only the SOA: either the client is up to date, or it used UDP and must retry over
             # TCP (RFC 1995, section 2).
             kind, sent = "soa", streams.encode(b"", source.soa, apex)
@@ -318,12 +322,12 @@ def _soa_answer(query: Query, snapshot: Snapshot, soa: RRset, apex: bytes) -> It
         yield from streams.encode(b"", signature_of(place, place.signed, b"", soa), apex)
 
 
-def _opt(query: Query, snapshot: Snapshot, asker: Asker, soa: RRset) -> bytes:
+def _opt(query: Query, snapshot: Snapshot, context: QueryContext, soa: RRset) -> bytes:
     if query.edns is None:
         return b""
     left = snapshot.left_seconds(query.name)
     expire = int.from_bytes(soa.rdatas[0][-8:-4], "big") if left is None else left
-    options = reply_options(query.edns, snapshot, asker, expire_seconds=expire)
+    options = reply_options(query.edns, snapshot, context, expire_seconds=expire)
     return opt_record(snapshot.udp_payload, dnssec_ok=query.edns.dnssec_ok, options=options)
 
 

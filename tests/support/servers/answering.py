@@ -5,7 +5,7 @@ from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager, closing, suppress
 from itertools import count
 
-from rrdns.dns.options import Asker, Transport
+from rrdns.dns.options import QueryContext, Transport
 from rrdns.dns.query import is_self_check
 from rrdns.dns.responder import respond
 from rrdns.model.endpoints import Endpoint
@@ -29,7 +29,7 @@ class Answering(asyncio.DatagramProtocol):
     def answer(self, packet: bytes, transport: Transport) -> bytes:
         self.outside += not is_self_check(packet)
         reply = respond(
-            packet, self.snapshot, Asker(transport), rotation=lambda *_: next(self._turns)
+            packet, self.snapshot, QueryContext(transport), rotation=lambda *_: next(self._turns)
         )
         assert reply is not None
         return reply

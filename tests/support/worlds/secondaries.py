@@ -11,7 +11,7 @@ import dns.rrset
 import dns.tsig
 import dns.update
 
-from rrdns.dns.options import Asker, Transport
+from rrdns.dns.options import QueryContext, Transport
 from rrdns.dns.query import scan
 from rrdns.features.secondaries import catalog
 from rrdns.features.secondaries.model import (
@@ -73,9 +73,15 @@ def ask(
     assert query is not None
     assert concerns(query, snapshot, ipaddress.ip_address(client).packed)
     transport = Transport.TCP if tcp else Transport.UDP
-    asker = Asker(transport, ipaddress.ip_address(client).packed)
+    query_context = QueryContext(transport, ipaddress.ip_address(client).packed)
     found = answer(
-        packet, query, snapshot, asker, int(time.time()), rotation=lambda *_: 0, is_busy=busy
+        packet,
+        query,
+        snapshot,
+        query_context,
+        int(time.time()),
+        rotation=lambda *_: 0,
+        is_busy=busy,
     )
     read, context = [], None
     for wire in found.messages:

@@ -6,7 +6,7 @@ from functools import cache
 from pathlib import Path
 
 from rrdns.config.files.loader import load
-from rrdns.dns.options import Asker, Transport
+from rrdns.dns.options import QueryContext, Transport
 from rrdns.dns.responder import respond
 from rrdns.model.assessment import Assessment
 from rrdns.model.settings import Config
@@ -88,7 +88,7 @@ def expected(packet: bytes, snapshot: Snapshot, slot: int = UDP4, turn: int = 0)
     return respond(
         packet,
         snapshot,
-        Asker(Transport(SLOTS[slot][0])),
+        QueryContext(Transport(SLOTS[slot][0])),
         rotation=lambda _host, _rrtype: turn,
     )
 

@@ -12,7 +12,7 @@ from support.worlds.snapshots import contents
 
 from rrdns.config.files.loader import load
 from rrdns.dns.lookup import OutcomeKind, lookup
-from rrdns.dns.options import Asker, Transport
+from rrdns.dns.options import QueryContext, Transport
 from rrdns.dns.responder import respond
 from rrdns.model.index import index_of
 from rrdns.model.names import ROOT, Name, from_text, suffix_offsets
@@ -138,7 +138,7 @@ def test_they_exist_without_data(
     packet = bytes.fromhex("77770000000100000000 0000") + from_text(name)
     packet += rrtype.to_bytes(2, "big") + b"\0\1"
     said = executor.execute(packet, 0)
-    expected = respond(packet, snapshot, Asker(Transport.UDP), rotation=still)
+    expected = respond(packet, snapshot, QueryContext(Transport.UDP), rotation=still)
     assert said is None or said == expected
 
 

@@ -11,7 +11,7 @@ from support.wire.validating import Trust, check_reply, question
 from support.worlds.signing import NOW, signed
 from support.worlds.snapshots import contents, snapshot
 
-from rrdns.dns.options import Asker, Transport
+from rrdns.dns.options import QueryContext, Transport
 from rrdns.dns.responder import respond
 from rrdns.model.names import from_text
 from rrdns.model.rrtypes import ANY, CNAME, DNAME, DNSKEY, MX, NOERROR, SERVFAIL, TXT, A
@@ -70,7 +70,7 @@ def world(request) -> Snapshot:
 
 
 def _reply(world: Snapshot, packet: bytes) -> bytes:
-    return respond(packet, world, Asker(Transport.TCP), rotation=lambda *_: 0)
+    return respond(packet, world, QueryContext(Transport.TCP), rotation=lambda *_: 0)
 
 
 def _ask(world: Snapshot, name: str, rrtype: int = A) -> dns.message.Message:

@@ -7,15 +7,15 @@ import pytest
 from support.worlds.snapshots import contents, snapshot
 
 from rrdns.dns import cookie
-from rrdns.dns.options import Asker, Transport, cookie_time, reply_options
+from rrdns.dns.options import QueryContext, Transport, cookie_time, reply_options
 from rrdns.dns.query import Edns
 from rrdns.model.snapshot import Snapshot
 
 SECRET = bytes(range(16))
 CLIENT = bytes([192, 0, 2, 1])
 NSID, COOKIE, KEEPALIVE, EDE = 3, 10, 11, 15
-UDP = Asker(Transport.UDP, CLIENT, 1700000000)
-TCP = Asker(Transport.TCP, CLIENT, 1700000000)
+UDP = QueryContext(Transport.UDP, CLIENT, 1700000000)
+TCP = QueryContext(Transport.TCP, CLIENT, 1700000000)
 
 
 @pytest.fixture(scope="module")

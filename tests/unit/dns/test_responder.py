@@ -8,7 +8,7 @@ from support.wire.queries import make_query, message, opt
 from support.worlds.snapshots import contents, host, snapshot
 
 from rrdns.dns.message import Reply
-from rrdns.dns.options import Asker, Transport
+from rrdns.dns.options import QueryContext, Transport
 from rrdns.dns.query import Edns, Query, scan
 from rrdns.dns.responder import answer, failure, respond
 from rrdns.model.names import Name, from_text
@@ -28,7 +28,7 @@ from rrdns.model.snapshot import Snapshot
 
 TEXT = "\n".join(f'text TXT "{"t" * 200}{number}"' for number in range(8))
 
-NOBODY = Asker(Transport.TCP)
+NOBODY = QueryContext(Transport.TCP)
 
 
 @pytest.fixture(scope="module")
@@ -129,7 +129,7 @@ def test_only_udp_has_a_limit(
     world: Snapshot, octets: int | None, transport: Transport, truncated: bool
 ) -> None:
     edns = None if octets is None else Edns(0, octets, False, ())
-    reply = respond(_text_query(edns), world, Asker(transport), rotation=still)
+    reply = respond(_text_query(edns), world, QueryContext(transport), rotation=still)
     assert reply is not None
     assert bool(reply[2] & 0x02) is truncated
     assert (len(reply) < 512) is truncated
@@ -140,7 +140,7 @@ def test_only_udp_has_a_limit(
 
 def test_silence(world: Snapshot) -> None:
     for packet in (b"", b"\0" * 11, _text_query(None)[:2] + b"\x80" + _text_query(None)[3:]):
-        assert respond(packet, world, Asker(Transport.UDP), rotation=still) is None
+        assert respond(packet, world, QueryContext(Transport.UDP), rotation=still) is None
 
 
 def test_without_a_question_there_is_nothing_to_say(world: Snapshot) -> None:

@@ -6,7 +6,7 @@ from support.worlds.assessments import Assessed
 from support.worlds.signing import signed
 from support.worlds.tables import configure
 
-from rrdns.dns.options import Asker, Transport
+from rrdns.dns.options import QueryContext, Transport
 from rrdns.dns.responder import respond
 from rrdns.model.index import targets_of
 from rrdns.model.names import from_text
@@ -39,9 +39,9 @@ def test_the_executor_matches_the_responder(make_executor, signatures, dead, siz
     packet = message(question(from_text("mx1.example.com."), A) + edns, counts=(1, 0, 0, 1))
     # Run through the rotation twice, so that the Python executor's reply cache is tested too.
     replies = [executor.execute(packet, 0, CLIENT) for _ in range(2 * len(sizes))]
-    asker = Asker(Transport.UDP, CLIENT)
+    context = QueryContext(Transport.UDP, CLIENT)
     assert replies == [
-        respond(packet, snapshot, asker, rotation=lambda _host, _type, step=step: step)
+        respond(packet, snapshot, context, rotation=lambda _host, _type, step=step: step)
         for step in range(len(replies))
     ]
     assert sorted(reply[7] - signatures for reply in replies[: len(sizes)]) == sizes

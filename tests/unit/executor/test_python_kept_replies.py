@@ -7,7 +7,7 @@ from support.stages.executors import Maker
 from support.wire.queries import make_query, opt
 from support.worlds.tables import TCP4, UDP4, UDP6, expected, first_address, usual
 
-from rrdns.dns.options import Asker, Transport
+from rrdns.dns.options import QueryContext, Transport
 from rrdns.dns.responder import respond
 from rrdns.executor import python as executor_module
 from rrdns.executor.python import PythonExecutor
@@ -118,7 +118,7 @@ def test_a_reply_over_ipv6_fits_the_minimum_mtu_whatever_the_payload(
     for _ in range(3):
         for slot, client, least, most in clients:
             reply = executor.execute(packet, slot, client)
-            asker = Asker(Transport.UDP, client)
-            assert reply == respond(packet, snapshot, asker, rotation=lambda _host, _rrtype: 0)
+            context = QueryContext(Transport.UDP, client)
+            assert reply == respond(packet, snapshot, context, rotation=lambda _host, _rrtype: 0)
             assert reply is not None
             assert least < len(reply) <= most

@@ -9,7 +9,7 @@ from support.wire.validating import question
 from support.worlds.signing import signed
 from support.worlds.snapshots import contents, snapshot
 
-from rrdns.dns.options import Asker, Transport
+from rrdns.dns.options import QueryContext, Transport
 from rrdns.dns.responder import respond
 from rrdns.model.names import from_text
 from rrdns.model.rrtypes import ANY, DNSKEY, DS, MX, NS, RRSIG, SERVFAIL, SOA, TXT, A
@@ -41,7 +41,7 @@ def _world(*, dnssec: bool) -> Snapshot:
 
 def _rcode(world: Snapshot, name: str, rrtype: int) -> int:
     reply = respond(
-        question(from_text(name), rrtype), world, Asker(Transport.TCP), rotation=lambda *_: 0
+        question(from_text(name), rrtype), world, QueryContext(Transport.TCP), rotation=lambda *_: 0
     )
     assert reply is not None
     return reply[3] & 15
@@ -91,6 +91,6 @@ def test_an_executor_answers_known_names_and_misses_the_rest(dnssec: bool) -> No
                 if reply is not None:
                     hits += 1
                     assert reply == respond(
-                        asked, world, Asker(Transport.TCP), rotation=lambda *_: 0
+                        asked, world, QueryContext(Transport.TCP), rotation=lambda *_: 0
                     )
         assert hits >= 2

@@ -8,7 +8,7 @@ from support.wire.validating import question
 from support.worlds.signing import signed
 from support.worlds.snapshots import contents, snapshot
 
-from rrdns.dns.options import Asker, Transport
+from rrdns.dns.options import QueryContext, Transport
 from rrdns.dns.responder import respond
 from rrdns.model.names import from_text
 from rrdns.model.rrtypes import type_number
@@ -36,7 +36,7 @@ def world() -> Snapshot:
 
 def ask(world: Snapshot, name: str, rrtype: str = "A") -> dns.message.Message:
     asked = question(from_text(name), type_number(rrtype))
-    reply = respond(asked, world, Asker(Transport.TCP), rotation=lambda _host, _rrtype: 0)
+    reply = respond(asked, world, QueryContext(Transport.TCP), rotation=lambda _host, _rrtype: 0)
     assert reply is not None
     return dns.message.from_wire(reply)
 

@@ -51,7 +51,7 @@ def test_a_secret_is_read_or_its_file_is_named(tmp_path: Path) -> None:
     file.write_bytes(b"\xff")
     with pytest.raises(FetchError, match=f"cannot read {file}: it is not UTF-8 text") as caught:
         read_secret(str(file))
-    assert caught.value.trouble is FailureReason.LOCAL
+    assert caught.value.reason is FailureReason.LOCAL
     with pytest.raises(FetchError, match="No such file"):
         read_secret(str(tmp_path / "none"))
 
@@ -62,4 +62,4 @@ async def test_work_that_hangs_is_left_behind() -> None:
     with pytest.raises(FetchError, match=r"no answer within 0\.01 s") as caught:
         await in_thread(end.wait, 0.01)
     end.set()
-    assert caught.value.trouble is FailureReason.TIMEOUT
+    assert caught.value.reason is FailureReason.TIMEOUT

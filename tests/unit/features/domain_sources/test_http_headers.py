@@ -31,5 +31,5 @@ def test_an_invalid_header_line_is_reported_but_not_quoted(tmp_path: Path, text:
         FetchError, match="line 2: write one header per line, as NAME: VALUE"
     ) as caught:
         read_headers(str(tmp_path / "h"))
-    assert caught.value.trouble is FailureReason.LOCAL
+    assert caught.value.reason is FailureReason.LOCAL
     assert "topsecret" not in str(caught.value)

@@ -67,13 +67,13 @@ async def test_no_rows_are_an_empty_list(database: Path) -> None:
 async def test_failures_are_reported(database: Path) -> None:
     with pytest.raises(FetchError, match="no such table: customers") as caught:
         await _fetch(database, "select name from customers")
-    assert caught.value.trouble is FailureReason.REFUSED
+    assert caught.value.reason is FailureReason.REFUSED
     with pytest.raises(FetchError, match="attempt to write a readonly database"):
         await _fetch(database, "delete from domains")
     missing = database.parent / "nowhere.db"
     with pytest.raises(FetchError, match="No such file") as caught:
         await _fetch(missing, "select 1")
-    assert caught.value.trouble is FailureReason.UNREACHABLE
+    assert caught.value.reason is FailureReason.UNREACHABLE
     assert not missing.exists()
 
 

@@ -26,5 +26,5 @@ async def test_a_database_that_is_away_is_reported_without_the_password() -> Non
     url = read_address("postgresql://panel:topsecret@127.0.0.1:1/panel", None)
     with pytest.raises(FetchError, match="127") as caught:
         await listen(url, "rrdns_domains", lambda *_: None)
-    assert caught.value.trouble is FailureReason.UNREACHABLE
+    assert caught.value.reason is FailureReason.UNREACHABLE
     assert "topsecret" not in str(caught.value)

@@ -27,7 +27,7 @@ from support.worlds.secondaries import (
 )
 from support.worlds.tables import CONFIGURATION, snapshot_of
 
-from rrdns.dns.options import Asker, Transport
+from rrdns.dns.options import QueryContext, Transport
 from rrdns.dns.query import scan
 from rrdns.features.secondaries import streams
 from rrdns.features.secondaries.differences import followed
@@ -235,8 +235,8 @@ def test_the_key_for_certificates_may_update_and_gets_a_signed_answer() -> None:
     query = scan(update.to_wire())
     assert query is not None
     assert found.chain is not None
-    asker = Asker(Transport.UDP, ipaddress.ip_address(ADDRESS).packed)
-    said = updated(query, snapshot, asker, found.chain, 0, int(time.time()))
+    context = QueryContext(Transport.UDP, ipaddress.ip_address(ADDRESS).packed)
+    said = updated(query, snapshot, context, found.chain, 0, int(time.time()))
     reply = dns.message.from_wire(said, keyring=update.keyring, request_mac=mac)
     assert (reply.rcode(), reply.had_tsig) == (dns.rcode.NOERROR, True)
     found, messages = ask(snapshot, dns.update.UpdateMessage("example.com"), FLEET)
@@ -248,8 +248,8 @@ def test_an_update_with_a_wrong_secret_is_reported() -> None:
     update = dns.update.UpdateMessage("example.com")
     update.use_tsig(dns.tsig.Key("fleet", b"wrong" * 8, "hmac-sha256"))
     packet = update.to_wire()
-    asker = Asker(Transport.TCP, ipaddress.ip_address(ADDRESS).packed)
-    found = answer(packet, scan(packet), world(), asker, int(time.time()), rotation=lambda *_: 0)
+    context = QueryContext(Transport.TCP, ipaddress.ip_address(ADDRESS).packed)
+    found = answer(packet, scan(packet), world(), context, int(time.time()), rotation=lambda *_: 0)
     assert found.rejected_key == (FLEET.name, "badsig")
 
 
@@ -267,8 +267,8 @@ def test_a_wrong_signature_is_notauth(rrtype: str) -> None:
     packet = message.to_wire()
     query = scan(packet)
     assert query is not None
-    asker = Asker(Transport.TCP, ipaddress.ip_address(ADDRESS).packed)
-    found = answer(packet, query, world(), asker, int(time.time()), rotation=lambda *_: 0)
+    context = QueryContext(Transport.TCP, ipaddress.ip_address(ADDRESS).packed)
+    found = answer(packet, query, world(), context, int(time.time()), rotation=lambda *_: 0)
     (reply,) = found.messages
     assert reply[3] & 15 == dns.rcode.NOTAUTH
     assert found.chain is None
@@ -283,8 +283,8 @@ def test_a_malformed_signature_is_formerr() -> None:
     packet = message.to_wire()
     query = scan(packet[:-1] + b"\1")
     assert query is not None
-    asker = Asker(Transport.TCP, ipaddress.ip_address(ADDRESS).packed)
-    found = answer(packet[:-1] + b"\1", query, world(), asker, 0, rotation=lambda *_: 0)
+    context = QueryContext(Transport.TCP, ipaddress.ip_address(ADDRESS).packed)
+    found = answer(packet[:-1] + b"\1", query, world(), context, 0, rotation=lambda *_: 0)
     (reply,) = found.messages
     assert reply[3] & 15 == dns.rcode.FORMERR
     assert found.report == TransferOutcome("axfr", "formerr", APEX)

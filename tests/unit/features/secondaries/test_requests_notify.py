@@ -9,7 +9,7 @@ import dns.opcode
 import pytest
 from support.worlds.secondaries import ADDRESS, APEX, FLEET, ask, axfr, rcode, world
 
-from rrdns.dns.options import Asker, Transport
+from rrdns.dns.options import QueryContext, Transport
 from rrdns.dns.query import scan
 from rrdns.dns.tsig import Chain
 from rrdns.features.primaries.model import Primary, PrimarySource
@@ -67,8 +67,8 @@ def test_a_key_that_is_not_known_here_is_the_reason() -> None:
     packet = Chain(STRANGER).sign(_notify("example.com").to_wire(), int(time.time()))
     query = scan(packet)
     assert query is not None
-    asker = Asker(Transport.UDP, ipaddress.ip_address(ADDRESS).packed)
-    found = answer(packet, query, _world(), asker, int(time.time()), rotation=lambda *_: 0)
+    context = QueryContext(Transport.UDP, ipaddress.ip_address(ADDRESS).packed)
+    found = answer(packet, query, _world(), context, int(time.time()), rotation=lambda *_: 0)
     assert (found.notified, found.ignored) == (APEX, "its key does not match: badkey")
 
 

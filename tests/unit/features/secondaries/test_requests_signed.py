@@ -7,7 +7,7 @@ import dns.message
 from support.worlds.secondaries import ADDRESS, APEX, FLEET, OTHER, ask, axfr, rcode, world
 from support.worlds.signing import signed
 
-from rrdns.dns.options import Asker, Transport
+from rrdns.dns.options import QueryContext, Transport
 from rrdns.dns.query import scan
 from rrdns.dns.responder import respond_to
 from rrdns.features.secondaries.model import Secondary, TsigKey
@@ -23,8 +23,8 @@ def test_a_secondary_sees_the_newest_signatures_of_a_domain() -> None:
         if key is None:
             query = scan(packet)
             assert query is not None
-            asker = Asker(Transport.TCP, ipaddress.ip_address(client).packed)
-            reply = respond_to(query, snapshot, asker, rotation=lambda *_: 0)
+            context = QueryContext(Transport.TCP, ipaddress.ip_address(client).packed)
+            reply = respond_to(query, snapshot, context, rotation=lambda *_: 0)
             return int(dns.message.from_wire(reply).answer[0][0].serial)
         return int(ask(snapshot, question, key, client=client)[1][0].answer[0][0].serial)
 

@@ -5,7 +5,7 @@ from support.worlds.tables import CONFIGURATION, configure
 
 from rrdns.dns.client.exchange import encoded
 from rrdns.dns.client.replies import read_reply
-from rrdns.dns.options import Asker, Transport
+from rrdns.dns.options import QueryContext, Transport
 from rrdns.dns.responder import respond
 from rrdns.features.secondaries import record_watch
 from rrdns.features.secondaries.watch import Evidence, Watch
@@ -48,7 +48,7 @@ async def test_a_higher_serial_is_no_warning_if_the_peer_has_it_with_our_records
         if theirs is None:
             return None
         query = encoded(name, rrtype, 0)
-        wire = respond(query, theirs, Asker(Transport.TCP), rotation=lambda *_: 0)
+        wire = respond(query, theirs, QueryContext(Transport.TCP), rotation=lambda *_: 0)
         return read_reply(wire, rrtype)
 
     monkeypatch.setattr(record_watch, "query_server", query_server)
