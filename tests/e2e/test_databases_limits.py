@@ -9,8 +9,7 @@ from support.machines.processes import Background
 from support.machines.programs import require_program
 from support.servers.databases import PASSWORD, TABLE, USER, Database, Postgres, database
 
-from rrdns.features.domain_sources import sql
-from rrdns.features.domain_sources import sql_notifications as sqllisten
+from rrdns.features.domain_sources import sql, sql_notifications
 from rrdns.features.domain_sources.fetcher import FailureReason, FetchError, Texts
 from rrdns.features.domain_sources.sql import SqlFetcher, SqlQuery
 
@@ -63,7 +62,7 @@ async def test_a_database_without_an_encoding(running: Database) -> None:
 async def test_a_pooler_that_drops_notifications_is_reported(
     running: Database, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(sqllisten, "_HEARD_SECONDS", 0.5)
+    monkeypatch.setattr(sql_notifications, "_HEARD_SECONDS", 0.5)
     port, users = free_port("127.0.0.1"), running.directory / "users"
     users.write_text(f'"{USER}" "{PASSWORD}"\n')
     settings = running.directory / "pgbouncer.ini"

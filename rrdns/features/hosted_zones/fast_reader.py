@@ -13,7 +13,7 @@ from dataclasses import dataclass
 from rrdns.features.hosted_zones.file_names import plainly_named_after
 from rrdns.features.hosted_zones.overlay import has_policy, over
 from rrdns.features.hosted_zones.schema import MX_BELOW, NAMESERVERS
-from rrdns.features.mta_sts import model as mtasts
+from rrdns.features.mta_sts.model import MTA_STS_OWNERS
 from rrdns.model.names import Name, Prefix
 from rrdns.model.packed_zones import packed_origin, packed_set
 from rrdns.model.rrtypes import CNAME, DNAME, MX, NS
@@ -94,7 +94,7 @@ def cover_of(profile: Profile, parts: Collection[str]) -> Cover | None:
     if any(rrtype == DNAME or (owner and rrtype == NS) for owner, rrtype in places):
         return None
     if has_policy(profile.contents) and any(
-        owner in mtasts.OWNERS and rrtype != CNAME for owner, rrtype in places
+        owner in MTA_STS_OWNERS and rrtype != CNAME for owner, rrtype in places
     ):
         # Conflicting MTA-STS records must be removed, but the compiled reader sees only CNAME
         # conflicts.

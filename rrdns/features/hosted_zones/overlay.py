@@ -5,7 +5,7 @@ from dataclasses import dataclass, replace
 from typing import Final
 
 from rrdns.features.hosted_zones.schema import MX_BELOW, MX_OF_APEX, NAMESERVERS, RECORDS
-from rrdns.features.mta_sts import model as mtasts
+from rrdns.features.mta_sts.model import MTA_STS_OWNERS
 from rrdns.model.names import ROOT, Prefix, suffix_offsets
 from rrdns.model.rrtypes import CNAME, DNAME, MX, NS, SOA
 from rrdns.model.zones import Contents, RRset, Soa
@@ -84,7 +84,7 @@ def over(source: Sets, profile: Contents, parts: Collection[str]) -> Iterator[tu
         yield from ((owner, apex[MX]) for owner in sorted(source) if owner and MX in source[owner])
     if RECORDS in parts:
         # Senders deliver only to the MX hosts that an MTA-STS policy names (RFC 8461, section 5).
-        withheld = mtasts.OWNERS if has_policy(profile) and MX_OF_APEX not in parts else ()
+        withheld = MTA_STS_OWNERS if has_policy(profile) and MX_OF_APEX not in parts else ()
         for owner, types in profile.rrsets.items():
             if owner in withheld:
                 continue
@@ -95,7 +95,7 @@ def over(source: Sets, profile: Contents, parts: Collection[str]) -> Iterator[tu
 
 def has_policy(profile: Contents) -> bool:
     """Return whether a profile has MTA-STS records, from `mta_sts` or from its `records`."""
-    return all(owner in profile.rrsets for owner in mtasts.OWNERS)
+    return all(owner in profile.rrsets for owner in MTA_STS_OWNERS)
 
 
 def _without_own_policy(
@@ -110,7 +110,7 @@ def _without_own_policy(
         return source, {}
     removed = {
         (owner, rrtype): rrset
-        for owner in mtasts.OWNERS
+        for owner in MTA_STS_OWNERS
         for rrtype, rrset in source.get(owner, {}).items()
         if rrtype not in profile.rrsets[owner]
     }

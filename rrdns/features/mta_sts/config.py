@@ -9,7 +9,7 @@ from rrdns.config.schema import ProfileModel
 from rrdns.config.zones import BuiltContents
 from rrdns.features.audit.model import AUDIT
 from rrdns.features.hosted_zones.schema import MX_OF_APEX, RECORDS
-from rrdns.features.mta_sts.model import ANNOUNCEMENT, HOST, OWNERS, POLICIES, MtaSts
+from rrdns.features.mta_sts.model import ANNOUNCEMENT, HOST, MTA_STS_OWNERS, POLICIES, MtaSts
 from rrdns.model.names import ROOT, Name, Prefix, from_text, is_below, suffix_offsets, to_text
 from rrdns.model.rrtypes import CNAME, MX, NS, TXT
 from rrdns.model.settings import Config
@@ -53,8 +53,8 @@ def announce(
                 place, f"the profile name is used in the MTA-STS record names, but {error}"
             )
             continue
-        leads = {owner: label + owner + apexes[0] for owner in OWNERS}
-        published = tuple(label + owner + apex for apex in apexes for owner in OWNERS)
+        leads = {owner: label + owner + apexes[0] for owner in MTA_STS_OWNERS}
+        published = tuple(label + owner + apex for apex in apexes for owner in MTA_STS_OWNERS)
         policies[name] = policy = MtaSts(model.mode, model.max_age, exchanges, leads, published)
         ttl_seconds, text = types[MX].ttl_seconds, policy.record.encode()
         cnames = {owner: RRset(CNAME, ttl_seconds, (leads[owner],)) for owner in leads}

@@ -12,7 +12,7 @@ PATH: Final = "/.well-known/mta-sts.txt"
 ANNOUNCEMENT: Final[Prefix] = b"\x08_mta-sts"
 HOST: Final[Prefix] = b"\x07mta-sts"
 # The names below a domain at which senders look for its policy.
-OWNERS: Final = (ANNOUNCEMENT, HOST)
+MTA_STS_OWNERS: Final = (ANNOUNCEMENT, HOST)
 
 
 @dataclass(frozen=True, slots=True)

@@ -8,7 +8,7 @@ from support.worlds.hosted_zones import HOSTED, NAMES, ODD, PLAIN, SOA, rrset
 
 from rrdns.dns.lookup import OutcomeKind, lookup
 from rrdns.dns.places import cut_above
-from rrdns.model import packed_zones as packedzones
+from rrdns.model import packed_zones
 from rrdns.model.names import Prefix, from_text
 from rrdns.model.packed_zones import (
     contents_of,
@@ -73,7 +73,7 @@ def test_a_lookup_decodes_no_unrelated_delegation(name, rrtype, kind):
         cuts = {b"\3%03d" % n: {NS: rrset(NS, b"\3www" + apex)} for n in range(delegations)}
         contents = Contents(SOA, {**PLAIN.rrsets, **cuts, b"\3old": ODD.rrsets[b"\3old"]})
         snapshot = Snapshot(ZoneMap({}).changed({apex: Zone(apex, contents, HOSTED)}), {}, {}, {})
-        with patch.object(packedzones, "_set_at", wraps=packedzones._set_at) as decode:
+        with patch.object(packed_zones, "_set_at", wraps=packed_zones._set_at) as decode:
             assert lookup(snapshot, from_text(name), rrtype, lambda *_: 0).kind is kind
         return decode.call_count
 
@@ -82,7 +82,7 @@ def test_a_lookup_decodes_no_unrelated_delegation(name, rrtype, kind):
 
 def test_a_referral_searches_for_no_name_below_the_delegation():
     contents = contents_of(pack(ODD, HOSTED))
-    with patch.object(packedzones, "bisect_left", wraps=packedzones.bisect_left) as search:
+    with patch.object(packed_zones, "bisect_left", wraps=packed_zones.bisect_left) as search:
         assert cut_above(contents, b"\1a" * 100 + b"\3sub", A) == b"\3sub"
     # The apex and the delegation are each looked for among the zone's two cuts.
     assert [len(call.args[0]) for call in search.call_args_list] == [2, 2]
@@ -110,11 +110,11 @@ def test_a_name_without_records_may_exist(owner: Prefix, exists: bool) -> None:
 
 def test_a_serial_is_changed_in_place() -> None:
     data = pack(PLAIN, HOSTED)
-    renumbered = packedzones.with_serial(data, 2**32 - 1)
+    renumbered = packed_zones.with_serial(data, 2**32 - 1)
     assert contents_of(renumbered) == replace(PLAIN, soa=replace(SOA, serial=2**32 - 1))
     assert hosted_info_of(renumbered) == HOSTED
-    assert packedzones.digest(renumbered) == packedzones.digest(data)
-    assert packedzones.digest(pack(ODD, HOSTED)) != packedzones.digest(data)
+    assert packed_zones.digest(renumbered) == packed_zones.digest(data)
+    assert packed_zones.digest(pack(ODD, HOSTED)) != packed_zones.digest(data)
 
 
 def test_only_names_that_differ_are_compared() -> None:
@@ -124,11 +124,11 @@ def test_only_names_that_differ_are_compared() -> None:
         pack(replace(PLAIN, rrsets={**rrsets, b"\3new": {A: WEB}}), HOSTED),
     )
     www = PLAIN.rrsets[b"\3www"]
-    assert packedzones.differing_sets(old, new) == (
+    assert packed_zones.differing_sets(old, new) == (
         {(b"\3www", rrtype): rrset for rrtype, rrset in www.items()},
         {(b"\3new", A): WEB},
     )
     # A different SOA serial makes the apex count as a changed name.
     other = pack(replace(PLAIN, soa=replace(SOA, serial=8)), HOSTED)
     apex = {(b"", rrtype): rrset for rrtype, rrset in PLAIN.rrsets[b""].items()}
-    assert packedzones.differing_sets(old, other) == (apex, apex)
+    assert packed_zones.differing_sets(old, other) == (apex, apex)

@@ -6,7 +6,7 @@ from support.worlds.snapshots import contents
 from rrdns.features.hosted_zones.fast_reader import cover_of
 from rrdns.features.hosted_zones.mail_warnings import remarks
 from rrdns.features.hosted_zones.overlay import overlaid, remaining
-from rrdns.features.mta_sts.model import OWNERS
+from rrdns.features.mta_sts.model import MTA_STS_OWNERS
 from rrdns.model.names import from_text
 from rrdns.model.zones import HostedZoneInfo, Profile, Zone
 
@@ -31,7 +31,7 @@ def source(text):
 
 
 def policy_of(combined):
-    return [combined.rrsets.get(owner) for owner in OWNERS]
+    return [combined.rrsets.get(owner) for owner in MTA_STS_OWNERS]
 
 
 def zone(text, profile, parts=DEFAULT):
@@ -46,7 +46,9 @@ def test_an_own_policy_is_replaced_whole(text, profile):
     combined = zone(text, profile)
     assert policy_of(combined.contents) == policy_of(profile)
     assert policy_of(remaining(source(text).rrsets, profile, DEFAULT)) == policy_of(profile)
-    own = {(owner, rrtype) for owner in OWNERS for rrtype in source(text).rrsets.get(owner, ())}
+    own = {
+        (owner, rrtype) for owner in MTA_STS_OWNERS for rrtype in source(text).rrsets.get(owner, ())
+    }
     assert own <= combined.hosted.replaced.keys()
 
 
@@ -56,7 +58,7 @@ def test_without_mx_and_records_the_zone_keeps_its_own(text, parts):
     assert policy_of(zone(text, WITH_POLICY, parts).contents) == policy_of(source(text))
     assert policy_of(remaining(source(text).rrsets, WITH_POLICY, parts)) == [None, None]
     cover = cover_of(Profile("p", WITH_POLICY), parts)
-    assert not any(owner in OWNERS for owner, _, _ in cover.sets)
+    assert not any(owner in MTA_STS_OWNERS for owner, _, _ in cover.sets)
 
 
 def test_nothing_is_replaced_below_a_dname():

@@ -11,7 +11,7 @@ from support.worlds.tables import configure
 from support.worlds.views import cluster
 
 from rrdns.features.audit.model import AUDIT, AuditSettings
-from rrdns.features.mta_sts import routes as mtasts
+from rrdns.features.mta_sts import routes
 
 CONFIGURATION = """
 nodes: {server1: {primary: 192.0.2.11}}
@@ -109,8 +109,8 @@ async def test_the_list_of_customers_is_read_again_when_it_changed(backend):
 
 
 async def test_a_disk_that_hangs_holds_up_no_request(backend, monkeypatch):
-    monkeypatch.setattr(mtasts, "_PATIENCE_SECONDS", 0.01)
-    monkeypatch.setattr(mtasts.Path, "stat", lambda _: goes_on.wait())
+    monkeypatch.setattr(routes, "_PATIENCE_SECONDS", 0.01)
+    monkeypatch.setattr(routes.Path, "stat", lambda _: goes_on.wait())
     goes_on = Event()
     async with tcp_client(backend) as client:
         for domain, status in (("elsewhere.test", 404), ("shop.test", 200)):
