@@ -16,7 +16,7 @@ from rrdns.model.names import (
     from_text,
     is_below,
     labels,
-    to_text,
+    to_bare_text,
 )
 
 # Characters that UTS 46 treats as dots in a name: the ideographic, fullwidth and halfwidth stops.
@@ -124,7 +124,7 @@ def _host_or_literal(written: str) -> str:
     if written.startswith("[") and written.endswith("]"):
         any_address(written[1:-1].removeprefix("IPv6:"))
         return written
-    return to_text(check_hostname(absolute(written))).removesuffix(".")
+    return to_bare_text(check_hostname(absolute(written)))
 
 
 def recipient(value: Tree) -> str:

@@ -12,7 +12,7 @@ from collections.abc import Container, Mapping, Sequence
 from dataclasses import replace
 
 from rrdns.model.hosts import Host, Node
-from rrdns.model.names import Name, to_text
+from rrdns.model.names import Name, to_bare_text
 from rrdns.model.targets import Check, Dane, Target, TlsaRecords
 from rrdns.model.zones import Contents, Zone
 
@@ -38,14 +38,14 @@ def name_targets(
     for host in hosts.values():
         for member in host.members:
             if needs_name(member.target, host):
-                users.setdefault(member.target, {})[_text(host.name)] = host.tlsa
+                users.setdefault(member.target, {})[to_bare_text(host.name)] = host.tlsa
     for host in hosts.values():
         if host.fallback in hosts:
             for target in (member.target for member in hosts[host.fallback].members):
                 # A host uses its fallback only for the address families (IPv4, IPv6) that the host
                 # itself has.
                 if needs_name(target, host) and host.considered(target.family):
-                    users.setdefault(target, {}).setdefault(_text(host.name), host.tlsa)
+                    users.setdefault(target, {}).setdefault(to_bare_text(host.name), host.tlsa)
     named = {target: _named_target(target, names) for target, names in users.items()}
     if not named:
         return tuple(nodes), dict(zones)
@@ -56,10 +56,6 @@ def name_targets(
             for apex, zone in zones.items()
         },
     )
-
-
-def _text(name: Name) -> str:
-    return to_text(name).removesuffix(".")
 
 
 def _named_target(target: Target, tlsa_by_host: Mapping[str, tuple[bytes, ...]]) -> Target:

@@ -7,7 +7,7 @@ from collections import Counter
 from collections.abc import Sequence
 
 from rrdns.model.hosts import OWN_ADDRESS, Host
-from rrdns.model.names import to_text
+from rrdns.model.names import to_bare_text
 from rrdns.model.targets import Family
 
 
@@ -41,5 +41,5 @@ def _rotates(host: Host) -> bool:
 
 def _has_own_addresses(host: Host) -> bool:
     # The role alone does not tell, because a node may have a role named `address` too.
-    name = to_text(host.name).removesuffix(".")
+    name = to_bare_text(host.name)
     return all((member.node, member.role) == (name, OWN_ADDRESS) for member in host.members)

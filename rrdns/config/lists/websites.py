@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Iterable, Sequence
 
-from rrdns.model.names import Name, labels, to_text
+from rrdns.model.names import Name, labels, to_bare_text
 
 _WWW = b"\x03www"
 
@@ -18,6 +18,6 @@ def websites(names: Iterable[Name], find: Callable[[Name], object | None]) -> li
 
 def about_websites(names: Sequence[Name]) -> str:
     """Return the warning for www.DOMAIN names that are listed without their DOMAIN."""
-    first, domain = (to_text(name).removesuffix(".") for name in (names[0], names[0][len(_WWW) :]))
+    first, domain = (to_bare_text(name) for name in (names[0], names[0][len(_WWW) :]))
     more = f" ({len(names)} such names in all)" if len(names) > 1 else ""
     return f"{first} looks like a website; its mail domain {domain} is not listed{more}"

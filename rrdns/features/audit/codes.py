@@ -6,7 +6,7 @@ from enum import StrEnum
 
 from rrdns.features.audit.expected import Exchange
 from rrdns.model.errors import Severity
-from rrdns.model.names import Name, to_text
+from rrdns.model.names import Name, to_bare_text
 
 
 class Code(StrEnum):
@@ -66,7 +66,7 @@ class Finding:
 
 def shown(name: Name) -> str:
     """Format a name without its trailing dot."""
-    return to_text(name).removesuffix(".") or "."
+    return to_bare_text(name) or "."
 
 
 def listed(exchanges: Iterable[Exchange]) -> str:

@@ -9,7 +9,7 @@ from rrdns.features.hosted_zones.file_names import (
     is_in_backup_or_internal_directory,
     named_after,
 )
-from rrdns.model.names import Name, to_text
+from rrdns.model.names import Name, to_bare_text, to_text
 
 
 def why_not(apex: Name | None, taken: Mapping[Name, str], domains: Collection[Name]) -> str | None:
@@ -25,7 +25,7 @@ def why_not(apex: Name | None, taken: Mapping[Name, str], domains: Collection[Na
     if apex in taken or len(apex) > MAX_DOMAIN_BYTES:
         return refused_names([apex], taken)[apex]
     if apex in domains:
-        shown = to_text(apex).removesuffix(".")
+        shown = to_bare_text(apex)
         return f"{shown} is also listed as a domain without a zone: remove it there"
     return None
 

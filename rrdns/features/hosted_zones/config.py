@@ -22,7 +22,7 @@ from rrdns.features.hosted_zones.overlay import REVISION, overlaid
 from rrdns.features.hosted_zones.owner_records import read_records
 from rrdns.model.abridged import abridged
 from rrdns.model.errors import Problem, Severity, UnreadableError
-from rrdns.model.names import Name, to_text
+from rrdns.model.names import Name, to_bare_text
 from rrdns.model.packed_zones import hosted_info_of, origin_of, pack
 from rrdns.model.shards import Shards
 from rrdns.model.sources import SourceState
@@ -253,7 +253,7 @@ class _Maker:
         loser, kept = (other, file) if is_better else (file, other)
         loser_report = Report(self.document) if is_better else own
         report_duplicate = loser_report.warning if is_copy(loser) else loser_report.error
-        shown = to_text(apex).removesuffix(".")
+        shown = to_bare_text(apex)
         report_duplicate(
             Place(loser, 1, 1),
             f"the zone {shown} is already defined in {kept}: keep one of the two",

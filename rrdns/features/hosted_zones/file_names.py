@@ -6,7 +6,7 @@ This is the last resort, for files whose content does not name the zone.
 import re
 
 from rrdns.config.hostnames import absolute
-from rrdns.model.names import Name, to_text
+from rrdns.model.names import Name, to_bare_text
 
 # File name suffixes: `.zone` and `.db` are usual; the rest come from Webmin, Windows, providers'
 # downloads and BIND's signed zones.
@@ -116,7 +116,7 @@ def doubt(file: str, apex: Name, data: bytes) -> str | None:
     last = apex
     while len(last) > last[0] + 2:
         last = last[last[0] + 1 :]
-    shown = to_text(apex).removesuffix(".")
+    shown = to_bare_text(apex)
     # A bare name with three or more labels may include an unknown prefix or suffix.
     has_more = shown.count(".") > 1 and file.rpartition("/")[2].lower() == shown
     is_whole = not (has_more or _LIKE_BEGINNING.match(shown)) or shown.encode() in data.lower()

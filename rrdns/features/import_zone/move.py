@@ -28,7 +28,7 @@ from rrdns.features.import_zone.model import (
 )
 from rrdns.model.errors import RrdnsError
 from rrdns.model.hosts import Host
-from rrdns.model.names import Name, is_below, to_text
+from rrdns.model.names import Name, is_below, to_bare_text, to_text
 from rrdns.model.rrtypes import AAAA, CNAME, NS, SOA, TLSA, A
 from rrdns.model.zones import RRset
 
@@ -129,7 +129,7 @@ def _checked_servers(
         for name, given in servers.items()
     }
     for name, addresses in found.items():
-        shown = to_text(name).removesuffix(".")
+        shown = to_bare_text(name)
         if name in taken:
             raise RrdnsError(
                 f"{shown} is an MX host or a zone's apex: give the name server a name of its own,"

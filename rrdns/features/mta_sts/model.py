@@ -5,7 +5,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Final
 
-from rrdns.model.names import Name, Prefix, to_text
+from rrdns.model.names import Name, Prefix, to_bare_text
 from rrdns.model.settings import Section
 
 PATH: Final = "/.well-known/mta-sts.txt"
@@ -35,7 +35,7 @@ class MtaSts:
     @property
     def policy(self) -> str:
         """The text of the policy (RFC 8461, section 3.2)."""
-        hosts = [f"mx: {to_text(name).removesuffix('.')}" for name in self.exchanges]
+        hosts = [f"mx: {to_bare_text(name)}" for name in self.exchanges]
         lines = ["version: STSv1", f"mode: {self.mode}", *hosts, f"max_age: {self.max_age_seconds}"]
         return "".join(f"{line}\r\n" for line in lines)
 

@@ -10,7 +10,7 @@ from rrdns.config.schema import DomainsModel, RootModel
 from rrdns.features.hosted_zones.overlay import remaining
 from rrdns.features.primaries.model import Primary, PrimarySettings, PrimarySource
 from rrdns.features.secondaries.config import Keys, known_key
-from rrdns.model.names import Name, to_text
+from rrdns.model.names import Name, to_bare_text
 from rrdns.model.zones import HostedZoneInfo, Profile, Zone
 
 # Keys that an item with `primaries` must not have, because they name other lists of domains.
@@ -89,7 +89,7 @@ def _feed(report: Report, index: int, entry: DomainsModel, keys: Keys) -> Primar
         except ValueError as error:
             report.error(report.at(*here, "catalog"), str(error))
             return None
-        name = to_text(catalog).removesuffix(".")
+        name = to_bare_text(catalog)
     return PrimarySource(name, entry.profile, tuple(primaries), (), (), catalog)
 
 
@@ -108,7 +108,7 @@ def _zones(
         if name in refused:
             bad.append((item, refused[name]))
         elif name in good or any(name in domains for domains in others):
-            shown = to_text(name).removesuffix(".")
+            shown = to_bare_text(name)
             bad.append((item, f"{shown} is also listed elsewhere: remove one of the two entries"))
         else:
             good[name] = None

@@ -11,7 +11,7 @@ from rrdns.config.lists.served import without_profile
 from rrdns.model.abridged import abridged
 from rrdns.model.domain_changes import differences
 from rrdns.model.domains import DomainMap
-from rrdns.model.names import to_text
+from rrdns.model.names import to_bare_text
 from rrdns.model.settings import Config
 from rrdns.model.sources import API, SourceState
 from rrdns.status.concerns import Concern, Level
@@ -73,7 +73,7 @@ def skipped_by_api(content: DomainMap, lists: Lists, config: Config) -> Rejected
     skipped, served = RejectedNames(), lists[API]
     if count := len(content) - len(served):
         names = islice((name for name, _, _ in differences(content, served)), _SHOWN)
-        shown = abridged([to_text(name).removesuffix(".") for name in names], _SHOWN, count)
+        shown = abridged([to_bare_text(name) for name in names], _SHOWN, count)
         skipped.note([f"{shown}: one of your zones has that name, or the profile is gone"], count)
     if count and (missing := without_profile(content, config)):
         skipped.missing_profiles = missing
