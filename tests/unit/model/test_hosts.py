@@ -5,7 +5,7 @@ from dataclasses import replace
 from support.worlds.assessments import Assessed
 from support.worlds.snapshots import host, member
 
-from rrdns.model.hosts import Choice, Selection, tlsa_text
+from rrdns.model.hosts import Choice, Policy, Selection, tlsa_text
 from rrdns.model.rrtypes import AAAA, A
 from rrdns.model.targets import Family
 
@@ -24,6 +24,19 @@ def test_ipv6_addresses_may_have_a_ttl_of_their_own() -> None:
     assert (HOST.ttl_of(A), HOST.ttl_of(AAAA)) == (60, 60)
     own = replace(HOST, ipv6_ttl_seconds=0)
     assert (own.ttl_of(A), own.ttl_of(AAAA)) == (60, 0)
+
+
+def test_a_backup_has_a_later_tier_or_a_weight_that_keeps_it_out_of_the_answers() -> None:
+    first, second, third = HOST.members
+    members = first, replace(second, tier=first.tier + 1), replace(third, weight=0)
+
+    def backups(**settings) -> list[bool]:
+        return list(map(replace(HOST, members=members, **settings).is_backup, members))
+
+    assert backups() == [False, True, False]
+    assert backups(policy=Policy.PROPORTIONAL) == [False, True, True]
+    assert backups(policy=Policy.WEIGHTED) == [False, True, False]
+    assert backups(policy=Policy.WEIGHTED, max_answers=1) == [False, True, True]
 
 
 def test_only_selected_members_are_answered() -> None:
