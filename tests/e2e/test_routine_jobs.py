@@ -387,7 +387,7 @@ JOBS = {
 
 
 def test_each_job_of_the_manual_is_covered() -> None:
-    assert SECTIONS.keys() == {*JOBS, "If something is wrong"}
+    assert SECTIONS.keys() == JOBS.keys()
     assert list_lengths((DOCS / "other-servers.md").read_text()) == [5, 5, 3, 7]
 
 
