@@ -7,6 +7,7 @@ returned but not whether they work.
 from collections.abc import Sequence
 from typing import Final, NamedTuple
 
+from rrdns.model.abridged import abridged
 from rrdns.model.conditions import Condition, Filtering
 from rrdns.model.targets import CONTROL, Caution, Reason, Sample
 from rrdns.status.causes import has_warning
@@ -47,7 +48,16 @@ def flow(entries: Sequence[NodeEntry], hosts: Sequence[HostEntry] = ()) -> Flow:
         return Flow("Mail flows slowly: every node that responds is overloaded", is_alarming=False)
     # Healthy backup nodes (of a higher tier) also count as up, although they are not in rotation.
     reserve = [each for each in entries if each["works"] and each["condition"].is_usable]
-    return _with_depth(working, [*working, *reserve], _count(entries))
+    dead = _dead_hosts(entries, hosts)
+    return _with_depth(working, [*working, *reserve], _count(entries), dead)
+
+
+def _dead_hosts(entries: Sequence[NodeEntry], hosts: Sequence[HostEntry]) -> list[str]:
+    """Return the hosts whose answers hold only addresses that do not work."""
+    possible = {each["address"] for each in entries if each["works"] is not False}
+    alive = {host["host"] for host in hosts if not possible.isdisjoint(host["addresses"])}
+    names = dict.fromkeys(host["host"] for host in hosts if host["addresses"])
+    return [name.removesuffix(".") for name in names if name not in alive]
 
 
 def _count(entries: Sequence[NodeEntry]) -> int:
@@ -131,14 +141,21 @@ def _is_connect_timeout(entry: NodeEntry) -> bool:
     return last is not None and last["result"] == Reason.TIMEOUT and last["phase"] == "connect"
 
 
-def _with_depth(working: Sequence[NodeEntry], up: Sequence[NodeEntry], total: int) -> Flow:
+def _with_depth(
+    working: Sequence[NodeEntry], up: Sequence[NodeEntry], total: int, dead: Sequence[str]
+) -> Flow:
     """Return the status line, with the rejected samples or the last SMTP step that was passed.
 
-    The line says "Mail flows" only if that proves that the nodes accept mail.
+    The line says "Mail flows" only if that proves that the nodes accept mail. A `dead` host may be
+    a domain's only MX name, or the one that a backup MX forwards to.
     """
     nodes = f"{_count(up)} of {total} node{'' if total == 1 else 's'} up"
     if not _count(up):
         nodes = f"the load balancer and {nodes}"
+    if dead:
+        # The checks alone may be blocked, and senders may use another MX name.
+        text = f"Mail is at risk: no address of {abridged(dead, 2)} passes the checks; {nodes}"
+        return Flow(text, is_alarming=False)
 
     def proved(depth: str) -> Flow:
         at_risk = f"Mail flows, but is at risk: {nodes}"

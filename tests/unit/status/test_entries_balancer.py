@@ -36,7 +36,14 @@ def view(*dead, drained=()):
         ((), "Mail flows: 3 of 3 nodes up, tested up to MAIL FROM; filtering is not tested", []),
         (NODES[:2], "Mail flows, but is at risk: 1 of 3 nodes up", ["2 of 3"]),
         ((BALANCER, NODES[0]), "Mail flows, but is at risk: 2 of 3 nodes up", []),
-        (NODES, "Mail flows, but is at risk: the load balancer and 0 of 3 nodes up", []),
+        (
+            NODES,
+            (
+                "Mail is at risk: no address of mx3.example.com passes the checks;"
+                " the load balancer and 0 of 3 nodes up"
+            ),
+            [],
+        ),
         ((BALANCER, *NODES), "Mail does not flow: all 3 nodes are down", []),
     ],
 )
