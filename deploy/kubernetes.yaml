@@ -36,7 +36,7 @@ spec:
   serviceName: rrdns
   replicas: 2
   podManagementPolicy: Parallel  # ns2 must start even if ns1 cannot
-  minReadySeconds: 10
+  minReadySeconds: 300           # a cloud's load balancer can take minutes to use a new pod
   selector: {matchLabels: {app: rrdns}}
   template:
     metadata: {labels: {app: rrdns}}
