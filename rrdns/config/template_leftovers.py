@@ -47,6 +47,13 @@ _PATH_CAUSES = (
 # The keys that hold command arguments. Variables in these and in SQL queries are not reported,
 # because another program interprets them.
 _COMMANDS = ("command", "run")
+_SWITCHES = (
+    ("server", "http"),
+    ("server", "state_directory"),
+    ("health", "transaction", "recipient"),
+    ("health", "transaction", "samples"),
+    ("peers", "secret_file"),
+)
 
 
 def template_leftovers(document: Document) -> Iterator[Problem]:
@@ -66,8 +73,8 @@ def template_leftovers(document: Document) -> Iterator[Problem]:
 
 
 def blank_switches(document: Document) -> Iterator[Problem]:
-    """Warn if an empty value disables a default; Helm renders unset variables as empty values."""
-    for path in (("server", "http"), ("server", "state_directory")):
+    """Warn if an empty value turns something off; Helm renders unset variables as empty values."""
+    for path in _SWITCHES:
         if document.is_blank(path):
             line, column, _ = document.locate(path)
             message = (
