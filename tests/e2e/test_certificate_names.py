@@ -6,7 +6,7 @@ import os
 
 from support.machines.ports import free_port
 from support.servers.serving import configuration, fetch, rrdns, serving
-from support.smtp.peers import peer
+from support.smtp.fake_servers import peer
 from support.smtp.tls import context, issued, secured, trusted
 from support.waiting import wait_until
 

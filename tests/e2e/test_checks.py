@@ -11,7 +11,7 @@ from typing import Any
 from support.machines.ports import free_port
 from support.servers.serving import fetch, serving
 from support.smtp.crowd import crowd
-from support.smtp.peers import GOOD, script, silent
+from support.smtp.fake_servers import GOOD, script, silent
 from support.smtp.tls import SOON, context, issued, secured, trusted
 from support.smtp.zoo import BYE, HELLO, MX
 from support.waiting import wait_until

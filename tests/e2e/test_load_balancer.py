@@ -21,7 +21,7 @@ from support.machines.programs import require_program
 from support.servers.control import Control
 from support.servers.forking import prelude
 from support.servers.serving import rrdns, serving
-from support.smtp.filter_nodes import Daemon, postfix, rspamd
+from support.smtp.real_filters import Daemon, postfix, rspamd
 from support.waiting import DEADLINE_SECONDS, wait_until
 
 from bench.filters.programs import from_manual

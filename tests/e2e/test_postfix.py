@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from dataclasses import replace
 
 import pytest
-from support.smtp.peers import PATIENT
+from support.smtp.fake_servers import PATIENT
 from support.smtp.postfix import HOST, RECIPIENT, Postfix, postfix
 from support.smtp.tls import issued, trusted
 from support.waiting import wait_until

@@ -21,7 +21,7 @@ from support.machines.netns import Namespace, namespace
 from support.machines.processes import background
 from support.machines.programs import require_program
 from support.servers.serving import configuration, rrdns, serving
-from support.smtp.filter_nodes import Daemon, postfix, rspamd, shutdown_milter
+from support.smtp.real_filters import Daemon, postfix, rspamd, shutdown_milter
 from support.waiting import wait_until
 from support.wire.asking import Dig
 

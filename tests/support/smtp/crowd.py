@@ -7,7 +7,7 @@ from collections.abc import Iterator, Mapping
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
 
-from support.smtp.peers import Handler
+from support.smtp.fake_servers import Handler
 from support.waiting import join
 from support.wire.accepting import accepting, stop_listening
 

@@ -20,7 +20,7 @@ from cryptography.hazmat.primitives.serialization import (
     load_pem_private_key,
 )
 
-from support.smtp.peers import GOOD, Handler, silent
+from support.smtp.fake_servers import GOOD, Handler, silent
 
 NAME = "mx1.example.com"
 OFFER = b"250-mx\r\n250-SIZE\r\n250 STARTTLS\r\n"

@@ -5,7 +5,7 @@ import socket
 from dataclasses import dataclass, replace
 
 from rrdns.model.targets import Check, ProbeSettings, Reason
-from support.smtp.peers import GOOD, PATIENT, Handler, script, silent
+from support.smtp.fake_servers import GOOD, PATIENT, Handler, script, silent
 
 # Short timeouts are used only by cases that expect a timeout, so no other case depends on speed.
 SHORT_SECONDS = 0.7

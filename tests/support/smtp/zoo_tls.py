@@ -8,7 +8,7 @@ from dataclasses import replace
 from unittest.mock import ANY
 
 from rrdns.model.targets import Check, Reason
-from support.smtp.peers import GOOD, PATIENT, Handler, script, silent
+from support.smtp.fake_servers import GOOD, PATIENT, Handler, script, silent
 from support.smtp.tls import (
     EXPIRED,
     GO,

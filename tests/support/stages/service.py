@@ -14,7 +14,7 @@ from rrdns.process.systemd import SystemdNotifier
 from rrdns.service.service import Service
 from support.machines.ports import free_port
 from support.servers.forking import forked_checker
-from support.smtp.peers import Handler, script
+from support.smtp.fake_servers import Handler, script
 from support.wire.accepting import accepting, stop_listening
 from support.wire.queries import make_query
 from support.worlds.tables import first_address

@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 from support.machines.ports import free_port
-from support.smtp.peers import peer_in_a_thread, script
+from support.smtp.fake_servers import peer_in_a_thread, script
 from support.smtp.tls import EXPIRED, NAME, context, issued, secured, trusted
 from support.smtp.zoo import MX
 from support.stages.verbs import LONG_TIMEOUTS, NODE_ADDRESSES, Rrdns, SmtpNode

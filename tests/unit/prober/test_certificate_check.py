@@ -3,7 +3,7 @@
 from dataclasses import replace
 
 import pytest
-from support.smtp.peers import PATIENT, peer
+from support.smtp.fake_servers import PATIENT, peer
 from support.smtp.tls import context, issued, secured, trusted
 
 from rrdns.model.targets import Check, Reason, Target

@@ -9,7 +9,7 @@ from functools import partial
 
 import pytest
 from support.machines.ports import free_port
-from support.smtp.peers import GOOD, peer, script, silent, target
+from support.smtp.fake_servers import GOOD, peer, script, silent, target
 from support.stages.clocks import fast_forward, in_idle_time
 from support.waiting import until
 

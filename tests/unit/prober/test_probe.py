@@ -6,7 +6,7 @@ import socket
 from dataclasses import replace
 
 import pytest
-from support.smtp.peers import PATIENT, outcome, peer, probe_peer, target
+from support.smtp.fake_servers import PATIENT, outcome, peer, probe_peer, target
 from support.stages.clocks import in_idle_time
 from support.waiting import DEADLINE_SECONDS
 

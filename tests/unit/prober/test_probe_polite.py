@@ -4,7 +4,7 @@ import asyncio
 from dataclasses import replace
 
 import pytest
-from support.smtp.peers import PATIENT, peer, target
+from support.smtp.fake_servers import PATIENT, peer, target
 from support.smtp.tls import context
 from support.stages.clocks import in_idle_time
 

@@ -5,7 +5,7 @@ from collections.abc import AsyncIterator
 from dataclasses import replace
 
 import pytest
-from support.smtp.peers import outcome, peer
+from support.smtp.fake_servers import outcome, peer
 from support.smtp.tls import NAME, trusted
 from support.smtp.zoo import PLAIN_ANIMALS, Animal
 from support.smtp.zoo_tls import TLS_ANIMALS

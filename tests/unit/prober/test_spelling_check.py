@@ -5,7 +5,7 @@ from contextlib import asynccontextmanager
 from dataclasses import dataclass, field, replace
 
 import pytest
-from support.smtp.peers import PATIENT, peer, target
+from support.smtp.fake_servers import PATIENT, peer, target
 from support.stages.clocks import fast_forward, in_idle_time
 
 from rrdns.health import spellings

@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 import trustme
-from support.smtp.peers import PATIENT, Handler, outcome, peer
+from support.smtp.fake_servers import PATIENT, Handler, outcome, peer
 from support.smtp.tls import (
     EXPIRED,
     INSIDE,

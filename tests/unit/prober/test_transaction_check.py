@@ -3,7 +3,7 @@
 from dataclasses import replace
 
 import pytest
-from support.smtp.peers import PATIENT, peer, target
+from support.smtp.fake_servers import PATIENT, peer, target
 from support.smtp.tls import OFFER
 from support.smtp.zoo import reset, then
 

@@ -5,7 +5,7 @@ import socket
 
 import pytest
 from support.machines.ports import free_port
-from support.smtp.peers import silent
+from support.smtp.fake_servers import silent
 from support.stages.service import GREETS, REFUSES, Stage
 from support.waiting import until
 from support.wire.queries import make_query

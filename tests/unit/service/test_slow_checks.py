@@ -9,7 +9,7 @@ from contextlib import asynccontextmanager
 import pytest
 from support import waiting
 from support.machines.ports import free_port
-from support.smtp.filter_node import FilterNode
+from support.smtp.fake_filter import FilterNode
 from support.stages.service import DEADLINE_SECONDS, MX1, set_up
 from support.wire.accepting import stop_listening
 

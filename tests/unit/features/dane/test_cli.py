@@ -5,7 +5,7 @@ from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
-from support.smtp.peers import peer_in_a_thread
+from support.smtp.fake_servers import peer_in_a_thread
 from support.smtp.tls import NAME, issued, secured
 from support.stages.verbs import LONG_TIMEOUTS, Rrdns
 from support.worlds.views import host, member

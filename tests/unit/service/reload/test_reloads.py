@@ -5,7 +5,7 @@ from contextlib import AsyncExitStack
 
 import pytest
 from support.machines.ports import free_port
-from support.smtp.peers import silent
+from support.smtp.fake_servers import silent
 from support.stages.service import Stage
 from support.waiting import until
 from support.worlds.tables import rcode
