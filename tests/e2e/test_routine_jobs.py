@@ -96,7 +96,8 @@ async def _set_node(site: Installation, name: str, value: object) -> None:
 
 
 async def drain(site: Installation, text: str) -> None:
-    single, rolling = _scripts(text)
+    # The steps for a whole site need two pools, so test_drain.py runs them.
+    single, rolling = _scripts(text.partition("### Drain a whole site")[0])
     await _shell(site, single)
     await _shell(site, rolling)
 
