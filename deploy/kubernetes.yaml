@@ -36,7 +36,11 @@ spec:
   serviceName: rrdns
   replicas: 2
   podManagementPolicy: Parallel  # ns2 must start even if ns1 cannot
-  minReadySeconds: 300           # a cloud's load balancer can take minutes to use a new pod
+  # The pause between the two pods' updates: a cloud's load balancer can take minutes to use a new
+  # pod. With Parallel, Kubernetes before 1.34 ignores it. There, add the line
+  # `updateStrategy: {type: OnDelete}`. After each `kubectl apply` that changes the pods, delete
+  # rrdns-1, and delete rrdns-0 once ns2's address answers again. Skip `kubectl rollout status`.
+  minReadySeconds: 300
   selector: {matchLabels: {app: rrdns}}
   template:
     metadata: {labels: {app: rrdns}}
@@ -101,6 +105,9 @@ spec:
   ports: [{name: http, port: 9353}]
 ---
 # Each pod must reach both public addresses, including its own, or it reports a silent peer.
+# Each Service needs an address of its own, for both UDP and TCP. Do not use k3s's ServiceLB.
+# By its documentation, the AWS Load Balancer Controller needs this annotation on both (not tried):
+#   service.beta.kubernetes.io/aws-load-balancer-enable-tcp-udp-listener: "true"
 apiVersion: v1
 kind: Service
 metadata: {name: rrdns-ns1}  # CHANGE: give it ns1's address, in your load balancer's way

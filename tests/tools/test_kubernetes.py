@@ -104,7 +104,8 @@ def test_the_name_servers_start_independently_on_separate_machines() -> None:
 
 def test_updates_and_evictions_stop_one_name_server_at_a_time() -> None:
     assert CONTAINER["readinessProbe"]["httpGet"]["path"] == "/readyz"
-    assert STATEFUL_SET["minReadySeconds"] > 0
+    # A cloud's load balancer can take minutes to use the first new pod.
+    assert STATEFUL_SET["minReadySeconds"] >= 300
     budget = OBJECTS["PodDisruptionBudget", "rrdns"]["spec"]
     assert budget == {"maxUnavailable": 1, "selector": {"matchLabels": LABELS}}
 
