@@ -51,11 +51,13 @@ class NodeChecks(Component):
         self._user = publisher.config.server.user
         self._open_file = open_file
         self._stopping = stopping
+        self._has_started = False
         self._saver: Saver[States] | None = None
 
     async def start(self, stack: contextlib.AsyncExitStack) -> None:
         """Check all targets once; return when that is done, or after 5 seconds."""
         self._watch(is_reload=False)
+        self._has_started = True
         file = self._open_file()
         if file is not None:
             self._keep_verdicts(file, stack)
@@ -73,7 +75,8 @@ class NodeChecks(Component):
 
     def adopt(self, config: Config) -> None:  # noqa: ARG002 - the index of it has the targets
         """Switch the health checks to the targets of a new configuration."""
-        self._watch(is_reload=True)
+        # The lists of a start also bring a new configuration, whose nodes must not become pending.
+        self._watch(is_reload=self._has_started)
         if self._overrides:
             self.follow(self._overrides)
 
