@@ -38,26 +38,51 @@ def flow(entries: Sequence[NodeEntry], hosts: Sequence[HostEntry] = ()) -> Flow:
     returned = [each for each in entries if each["in_rotation"]]
     working = [each for each in returned if each["works"]]
     if alarm := _alarm(entries, returned, working, hosts):
-        return Flow(alarm)
+        return alarming(alarm, entries, hosts)
     # A load balancer passes its checks through the nodes, so their condition is what matters.
     delivering = without_balancers(working) or working
-    if all(each["condition"].is_drained for each in delivering):
-        text = "Mail flows, but only through drained nodes: no other node is left"
-        return Flow(text, is_alarming=False)
-    if all(each["condition"] is Condition.OVERLOADED for each in delivering):
-        return Flow("Mail flows slowly: every node that responds is overloaded", is_alarming=False)
     # Healthy backup nodes (of a higher tier) also count as up, although they are not in rotation.
-    reserve = [each for each in entries if each["works"] and each["condition"].is_usable]
+    up = [*working, *(each for each in entries if each["works"] and each["condition"].is_usable)]
+    if all(each["condition"].is_drained for each in delivering):
+        nodes = "only drained nodes are left"
+        text = "Mail flows, but only through drained nodes: no other node is left"
+        line = Flow(text, is_alarming=False)
+    elif all(each["condition"] is Condition.OVERLOADED for each in delivering):
+        nodes = "every node that responds is overloaded"
+        line = Flow(f"Mail flows slowly: {nodes}", is_alarming=False)
+    else:
+        nodes = _nodes_up(up, _count(entries))
+        line = _with_depth(working, up, nodes)
+    if dead := _dead_hosts(entries, hosts):
+        # A dead host may be a domain's only MX name, so do not say that mail flows. Claim no outage
+        # either: the checks alone may be blocked, and senders may use another MX name.
+        return Flow(f"Mail is at risk: {_no_address(dead)}; {nodes}", is_alarming=False)
+    return line
+
+
+def alarming(text: str, entries: Sequence[NodeEntry], hosts: Sequence[HostEntry]) -> Flow:
+    """Return an alarming line, which also names the dead hosts unless all hosts are dead."""
     dead = _dead_hosts(entries, hosts)
-    return _with_depth(working, [*working, *reserve], _count(entries), dead)
+    is_partial = 0 < len(dead) < len({host["host"] for host in hosts})
+    return Flow(f"{text}; {_no_address(dead)}" if is_partial else text)
 
 
 def _dead_hosts(entries: Sequence[NodeEntry], hosts: Sequence[HostEntry]) -> list[str]:
     """Return the hosts whose answers hold only addresses that do not work."""
-    possible = {each["address"] for each in entries if each["works"] is not False}
-    alive = {host["host"] for host in hosts if not possible.isdisjoint(host["addresses"])}
+    failed = {each["address"] for each in entries if each["works"] is False}
+    everywhere = failed - {each["address"] for each in entries if each["works"] is not False}
+    alive = set()
+    for host in hosts:
+        # An address can fail this host's checks, and pass those of another host.
+        is_failing = host["degraded"] and host["failopen"]
+        if not (failed if is_failing else everywhere).issuperset(host["addresses"]):
+            alive.add(host["host"])
     names = dict.fromkeys(host["host"] for host in hosts if host["addresses"])
     return [name.removesuffix(".") for name in names if name not in alive]
+
+
+def _no_address(dead: Sequence[str]) -> str:
+    return f"no address of {abridged(dead, 2)} passes the checks"
 
 
 def _count(entries: Sequence[NodeEntry]) -> int:
@@ -141,21 +166,16 @@ def _is_connect_timeout(entry: NodeEntry) -> bool:
     return last is not None and last["result"] == Reason.TIMEOUT and last["phase"] == "connect"
 
 
-def _with_depth(
-    working: Sequence[NodeEntry], up: Sequence[NodeEntry], total: int, dead: Sequence[str]
-) -> Flow:
+def _nodes_up(up: Sequence[NodeEntry], total: int) -> str:
+    nodes = f"{_count(up)} of {total} node{'' if total == 1 else 's'} up"
+    return nodes if _count(up) else f"the load balancer and {nodes}"
+
+
+def _with_depth(working: Sequence[NodeEntry], up: Sequence[NodeEntry], nodes: str) -> Flow:
     """Return the status line, with the rejected samples or the last SMTP step that was passed.
 
-    The line says "Mail flows" only if that proves that the nodes accept mail. A `dead` host may be
-    a domain's only MX name, or the one that a backup MX forwards to.
+    The line says "Mail flows" only if that proves that the nodes accept mail.
     """
-    nodes = f"{_count(up)} of {total} node{'' if total == 1 else 's'} up"
-    if not _count(up):
-        nodes = f"the load balancer and {nodes}"
-    if dead:
-        # The checks alone may be blocked, and senders may use another MX name.
-        text = f"Mail is at risk: no address of {abridged(dead, 2)} passes the checks; {nodes}"
-        return Flow(text, is_alarming=False)
 
     def proved(depth: str) -> Flow:
         at_risk = f"Mail flows, but is at risk: {nodes}"

@@ -6,15 +6,18 @@ from html import unescape
 
 import pytest
 from rich.console import Console
+from support.worlds.assessments import fresh
 from support.worlds.views import MONOTONIC_NOW, UNIX_NOW, host, make_view, member, state
 
 from rrdns.cli import tables
 from rrdns.health.state import with_fast
-from rrdns.model.targets import Envelope, ProbeResult, Reason, Spellings, Verdict
+from rrdns.model.targets import Check, Envelope, ProbeResult, Reason, Spellings, Verdict
 from rrdns.selection.snapshot import make_snapshot
+from rrdns.status.check_results import result_entry
 from rrdns.status.entries import status
 from rrdns.status.explain import explanation
 from rrdns.status.headline import headline
+from rrdns.status.node_labels import finding
 from rrdns.web import status_page
 
 PAUSED = Spellings(Envelope("", "probe@check.test"), pauses=1, paused_until=MONOTONIC_NOW + 600)
@@ -61,3 +64,23 @@ def test_a_pause_is_no_warning():
 def test_a_pause_ends_with_its_time_or_with_an_accepted_spelling(change):
     (entry,) = status(view_with(PAUSED._replace(**change)))["nodes"]
     assert entry["spellings_paused_until"] is None
+
+
+def unchecked_view():
+    one = member("server1", "primary", "192.0.2.11", check=Check.NONE)
+    states = {one.target.key: fresh(0.0, settings=one.target.settings)}
+    return make_view(host("mx1.example.com.", one), states=states)
+
+
+@pytest.mark.parametrize("shown", [in_terminal, on_page])
+def test_a_node_without_checks_does_not_wait_for_one(shown):
+    assert "never checked (check: none)" in shown(unchecked_view())
+    assert "not checked yet" in shown(replace(unchecked_view(), states={}, assessments={}))
+
+
+def test_a_node_with_only_an_agent_shows_the_agents_result():
+    (entry,) = status(unchecked_view())["nodes"]
+    entry["checks"] = {"agent": {"state": "unknown", "last": None, "failure": None}}
+    assert finding(entry).text == "not checked yet"
+    entry["checks"]["agent"]["last"] = result_entry("agent", ProbeResult(Reason.OK, text="ready"))
+    assert finding(entry).text == "ok: ready"
