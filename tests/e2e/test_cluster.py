@@ -300,6 +300,8 @@ def test_of_three_drains_at_once_one_is_refused(lab: Cluster) -> None:
     drained = {name for name, code in codes.items() if code == 0}
     for member in lab.members.values():
         assert {each["node"] for each in member.status()["overrides"]} == drained
+    refusal = rrdns("-c", str(lab.path("ns3")), "node", "drain", "server*").stderr
+    assert "Use --force to drain it anyway, but it may then stay in DNS" in refusal
     assert node("ns2", "undrain", "server*", "--wait") == 0
     lab.wait_until_all()
 
