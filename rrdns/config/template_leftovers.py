@@ -47,13 +47,6 @@ _PATH_CAUSES = (
 # The keys that hold command arguments. Variables in these and in SQL queries are not reported,
 # because another program interprets them.
 _COMMANDS = ("command", "run")
-_SWITCHES = (
-    ("server", "http"),
-    ("server", "state_directory"),
-    ("health", "transaction", "recipient"),
-    ("health", "transaction", "samples"),
-    ("peers", "secret_file"),
-)
 
 
 def template_leftovers(document: Document) -> Iterator[Problem]:
@@ -74,13 +67,33 @@ def template_leftovers(document: Document) -> Iterator[Problem]:
 
 def blank_switches(document: Document) -> Iterator[Problem]:
     """Warn if an empty value turns something off; Helm renders unset variables as empty values."""
-    for path in _SWITCHES:
-        if document.is_blank(path):
-            line, column, _ = document.locate(path)
-            message = (
-                "this key has no value, which turns the setting off: write null if that is intended"
-            )
-            yield Problem(document.file, line, column, path_text(path), message, Severity.WARNING)
+    for path in filter(document.is_blank, _null_keys(document.tree, ())):
+        match path:
+            case (*_, "health", "transaction", "samples"):
+                # Null would not turn the samples off in a node's `health`, but inherit them.
+                message = "this key has no value: name the test messages, or write [] for none"
+            case (
+                ("server", "http" | "state_directory")
+                | ("peers", "secret_file")
+                | (*_, "health", "recipient")
+                | (*_, "health", "transaction", "recipient")
+            ):
+                message = (
+                    "this key has no value, which turns the setting off: write null if that is"
+                    " intended"
+                )
+            case _:
+                continue
+        line, column, _ = document.locate(path)
+        yield Problem(document.file, line, column, path_text(path), message, Severity.WARNING)
+
+
+def _null_keys(tree: Tree, path: Path) -> Iterator[Path]:
+    if tree is None:
+        yield path
+    elif isinstance(tree, dict):
+        for key, value in tree.items():
+            yield from _null_keys(value, (*path, key))
 
 
 def _causes(path: Path) -> tuple[tuple[re.Pattern[str], str], ...]:

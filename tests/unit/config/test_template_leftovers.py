@@ -82,3 +82,40 @@ def test_an_unrendered_template_is_named_as_the_cause(text):
 def test_a_quoted_switch_is_named_as_the_cause(text):
     (problem,) = check("rrdns.yaml", text).problems
     assert problem.message == "must be true or false: remove the quotes around false"
+
+
+@pytest.mark.parametrize(
+    "health",
+    [
+        "health: %s",
+        "nodes: {a: {primary: 192.0.2.1, health: %s}}",
+        "zones: {example.com: {hosts: {mx: {addresses: 192.0.2.1, health: %s}}}}",
+        "delegated: {nameservers: a.test, hosts: {b.test: {addresses: 192.0.2.1, health: %s}}}",
+    ],
+)
+@pytest.mark.parametrize(
+    ("keys", "path", "advice"),
+    [
+        ("{transaction: {samples: %s}}", "health.transaction.samples", "write []"),
+        ("{transaction: {recipient: %s}}", "health.transaction.recipient", "write null"),
+        ("{recipient: %s}", "health.recipient", "write null"),
+    ],
+)
+def test_a_health_key_without_a_value_gets_a_warning(health, keys, path, advice):
+    (problem,) = check("rrdns.yaml", health % keys % "").problems
+    assert problem.severity is Severity.WARNING
+    assert problem.path.endswith(path)
+    assert advice in problem.message
+    assert check("rrdns.yaml", health % keys % "null").problems == []
+
+
+@pytest.mark.parametrize(
+    ("text", "severities"),
+    [
+        ("peers:\n  secret_file:\n", [Severity.WARNING]),
+        ("peers:\n  secret_file: null\n", []),
+        ("transfers:\n  keys:\n    panel:\n      secret_file:\n", [Severity.ERROR]),
+    ],
+)
+def test_a_secret_file_without_a_value_gets_one_message(text, severities):
+    assert [each.severity for each in check("rrdns.yaml", text).problems] == severities
