@@ -273,3 +273,28 @@ def test_a_failure_writes_no_file(path, words, failing, exit_code, message):
 def test_name_servers_and_other_records_below_an_mx_name_get_a_warning(record, hidden):
     result = init("example.com", records=(*ZONE, record))
     assert f"the delegation will hide {hidden}" in result.stderr
+
+
+@pytest.mark.parametrize(
+    ("preference", "options", "of_second", "is_left_out"),
+    [
+        (20, ["--pool"], ["198.18.0.11"], True),
+        (10, [], None, True),
+        (20, [], ["127.0.0.1"], False),
+    ],
+)
+def test_a_loopback_address_is_not_pooled_with_real_ones(
+    path, preference, options, of_second, is_left_out
+):
+    zone = [
+        ZONE[0],
+        "example.com. 60 MX 10 mx1.example.com.",
+        f"example.com. 60 MX {preference} mx2.example.com.",
+        "mx1.example.com. 60 A 198.18.0.11",
+        "mx2.example.com. 60 A 127.0.0.1",
+    ]
+    result = init("example.com", "-o", str(path), *options, records=zone)
+    assert result.exit_code == 0
+    assert answers(path)["mx1.example.com."] == ["198.18.0.11"]
+    assert answers(path).get("mx2.example.com.") == of_second
+    assert ("mx2.example.com. is left out: 127.0.0.1 is a loopback" in result.stderr) is is_left_out
