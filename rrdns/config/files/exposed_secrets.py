@@ -22,11 +22,11 @@ _SECRET_KEYS = (
     ("secret_file",), ("etcd", "key"), ("alerts", "url", "file"),
 )  # fmt: skip
 # Matches a likely token in a URL: a long random-looking string, or a query parameter with a name
-# such as "key" or "token".
+# such as "key" or "token". MySQL's ssl_key and PostgreSQL's sslkey only name a file.
 _TOKEN = re.compile(
     r"(?<![A-Za-z0-9])(?=[A-Za-z]*\d|[a-z]+[A-Z]+[a-z]+[A-Z]+[a-z]+[A-Z])[A-Za-z0-9]{20}"
     r"|[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}"
-    r"|[?&]\w*(?i:key|token|secret|sig|password)="
+    r"|[?&](?!ssl_?key=)\w*(?i:key|token|secret|sig|password)="
 )
 
 

@@ -82,3 +82,17 @@ def test_a_token_in_a_url(directory: Path, path: str, *, is_secret: bool) -> Non
         [True] if is_secret else []
     )
     assert warnings(directory, section, 0o640, "rrdns.yaml") == []
+
+
+@pytest.mark.parametrize(
+    ("url", "count"),
+    [
+        ("mysql://db.example/a?ssl_ca=/etc/ca.pem&ssl_key=/etc/client.key", 0),
+        ("postgresql://db.example/a?sslkey=/etc/client.key", 0),
+        ("mysql://db.example/a?ssl_key=/etc/client.key&ssl_key_password=abc", 1),
+        ("postgresql://db.example/a?sslkey=/etc/client.key&sslpassword=abc", 1),
+    ],
+)
+def test_the_path_of_a_client_key_is_no_token(directory: Path, url: str, count: int) -> None:
+    section = f"domains: [{{sql: {{url: '{url}', query: SELECT 1}}}}]"
+    assert len(warnings(directory, section, 0o644, "rrdns.yaml")) == count
