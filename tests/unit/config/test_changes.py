@@ -64,7 +64,7 @@ domains:
         (
             "c.test]}\n  - {profile: other, names: [d.test]}",
             "d.test]}\n  - {profile: other, names: [c.test]}",
-            ["domains: 2 with another profile (d.test, c.test)"],
+            ["domains: 2 with another profile (c.test, d.test)"],
         ),
         (
             "names: [d.test]",
@@ -151,7 +151,7 @@ def test_domains_that_were_there_and_lost_their_key_may_be_bogus(tmp_path: Path)
     before, after = load_text(tmp_path, BASE), load_text(tmp_path, moved)
     lost = from_text("c.test."), from_text("new.test.")
     assert changes(before, after, lost.__contains__) == [
-        "domains: 1 added (new.test), 2 with another profile (d.test, c.test)",
+        "domains: 1 added (new.test), 2 with another profile (c.test, d.test)",
         "domains: the signing key changed for 1 of them (c.test): DNSSEC validation fails until"
         " the parent zone has the new DS record",
     ]
