@@ -106,7 +106,7 @@ def test_a_list_that_was_not_fetched_is_no_loss(rrdns: Rrdns, config_path: Path)
     result = rrdns("check-config", "--strict", "--diff", "--from", older)
     assert result.exit_code == 0
     assert "removed (" not in result.stdout
-    assert "removals are unknown until --fetch reads false" in result.stdout
+    assert "not compared: the list false, which was not fetched" in result.stdout
 
 
 @pytest.mark.parametrize("options", [["--diff"], ["--from", "/nowhere/rrdns.yaml"]])
@@ -127,5 +127,5 @@ async def test_a_loss_in_a_copy_is_advised_to_install_it_first(stage):
         pass
     arguments = ["check-config", "--diff", "-c", str(copy), "--installed-as", str(stage.path)]
     result = await asyncio.to_thread(CliRunner().invoke, cli, arguments)
-    assert "install the file, and then run: rrdns reload --accept\n" in result.stderr
+    assert "only after the files are installed\n" in result.stderr
     assert "domains: 100 removed" in result.stdout

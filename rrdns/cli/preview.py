@@ -1,0 +1,144 @@
+"""The output of `check-config --diff`: what a reload would change, and what was not compared."""
+
+import time
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+from functools import partial
+from pathlib import Path
+from typing import NamedTuple
+
+from rrdns.cli import client
+from rrdns.cli.baseline import Baseline
+from rrdns.cli.preview_details import Detail, details
+from rrdns.config.changes import changes, needs_restart
+from rrdns.config.files.loader import LoadResult
+from rrdns.config.lists.claims import Lists, merged
+from rrdns.features.domain_sources.cli import fetched_sources
+from rrdns.model.abridged import abridged
+from rrdns.model.domains import NO_DOMAINS, DomainMap
+from rrdns.model.errors import ControlError
+from rrdns.model.names import Name
+from rrdns.model.settings import Config
+from rrdns.model.texts import escaped
+from rrdns.selection.overrides import released
+from rrdns.selection.select import Overrides
+from rrdns.service.cold_start import served_by_both, with_saved_zones
+from rrdns.store.overrides import OverrideFile
+
+_HEADINGS = {
+    True: "changes from {}:",
+    False: "no changes from {}",
+    None: "cannot tell whether anything differs from {}:",
+}
+
+
+class Preview(NamedTuple):
+    """What a reload would change.
+
+    `changes` are the lines that `rrdns reload` prints. `restart_needed` has the keys of earlier
+    reloads that still wait for a restart.
+    """
+
+    baseline: str
+    changes: Sequence[str] = ()
+    details: Sequence[Detail] = ()
+    not_compared: Sequence[str] = ()
+    restart_needed: Sequence[str] = ()
+
+    @property
+    def changed(self) -> bool | None:
+        """Whether a reload would change anything; None if that is unknown."""
+        if self.changes or self.details:
+            return True
+        return None if self.not_compared else False
+
+    def document(self) -> dict[str, object]:
+        """Return the preview for `--json`."""
+        found = [each._asdict() for each in self.details]
+        return {**self._asdict(), "details": found, "changed": self.changed}
+
+    def text(self) -> str:
+        """Return the preview as text; a file name in it may contain a line end."""
+        return "\n".join(map(escaped, self._lines()))
+
+    def _lines(self) -> Iterator[str]:
+        yield _HEADINGS[self.changed].format(self.baseline)
+        yield from (f"  {line}" for line in self.changes)
+        yield from (f"  not compared: {line}" for line in self.not_compared)
+        if self.restart_needed:
+            yield f"  still waiting for a restart: {', '.join(self.restart_needed)}"
+        for each in self.details:
+            yield from ("", each.subject)
+            for mark, lines in (("-", each.removed), ("+", each.added), ("~", each.changed)):
+                yield from (f"{mark} {line}" for line in lines)
+
+
+def preview(baseline: Baseline, loaded: LoadResult, fetched: Lists) -> Preview:
+    """Return what `reload --accept` would change, coming from the baseline."""
+    had, has = baseline.contents(loaded.config, fetched)
+    has = {**has, **fetched}
+    before, after, unfetched = served_by_both(baseline.loaded, loaded, (had, has), fetched)
+    old, new = with_saved_zones(before).config, with_saved_zones(after).config
+    unknown = {name for name, domains in has.items() if domains is NO_DOMAINS}
+    found = details(old, replace(new, unloaded=new.unloaded | unknown))
+    if unfetched:
+        # A new list may have any of the missing domains, so none counts as removed.
+        both = merged({"new": DomainMap.of(new.domains), "old": DomainMap.of(old.domains)})
+        new = replace(new, domains=both)
+    summary = changes(old, new, partial(_loses_its_key, old, new))
+    gaps = [*_unknown_lists(baseline, new, fetched)]
+    if unfetched:
+        gaps.append("removed domains, because a list that was not fetched may have them")
+    if baseline.state is None:
+        return Preview(baseline.name, summary, found, [*gaps, *_shared(baseline.loaded, loaded)])
+    summary += released(_overrides(baseline.state), old, new)
+    lag, waiting = _ask_server(baseline.loaded.config)
+    # The summary has those that change again, perhaps back to the running value.
+    again = {f"server.{key}" for key in needs_restart(old.server, new.server)}
+    waiting = [key for key in waiting if key not in again]
+    return Preview(baseline.name, summary, found, lag + gaps, waiting)
+
+
+def _loses_its_key(old: Config, new: Config, domain: Name) -> bool:
+    before, after = old.profile_of(domain), new.profile_of(domain)
+    return bool(before and after and before.name in old.signed and before.name != after.name)
+
+
+def _overrides(state: str) -> Overrides:
+    saved = OverrideFile(Path(state)).load().items()
+    return {key: each for key, each in saved if each.until is None or each.until > time.time()}
+
+
+def _unknown_lists(baseline: Baseline, new: Config, fetched: Lists) -> Iterator[str]:
+    """Name the lists that were not fetched, and those whose former content is unknown."""
+    unfetched = [source.name for source, _ in fetched_sources(new) if source.name not in fetched]
+    yield from (f"the list {name}, which was not fetched" for name in unfetched)
+    # Two checkouts get the same list from the same source, unless each has its own program.
+    same = {
+        source.digest
+        for source, origin in fetched_sources(new)
+        if not any(Path(file).is_relative_to(Path(new.path).parent) for file in origin.files)
+    }
+    for source, _ in fetched_sources(baseline.loaded.config):
+        is_known = source.name in baseline.saved[0] if baseline.state else source.digest in same
+        if not is_known and source.name not in unfetched:
+            yield f"the former domains of the list {source.name}"
+
+
+def _shared(old: LoadResult, new: LoadResult) -> Iterator[str]:
+    """Name the files that both versions read. One path may be two files, with --installed-as."""
+    had = {stamp for stamp in old.files.values() if stamp and not stamp.is_listing}
+    if shared := sorted(path for path, stamp in new.files.items() if stamp in had):
+        yield f"the files that both versions read: {abridged(shared, 10)}"
+
+
+def _ask_server(saved: Config) -> tuple[list[str], list[str]]:
+    """Return a gap if the saved copy may lag behind a server, and the keys that await a restart."""
+    server = client.Server(saved.path, saved.server.control, saved.server.control_group)
+    try:
+        status = client.fetch_status(server)
+    except ControlError as error:
+        is_running = Path(server.socket).exists()
+        return [f"any later reload, because {error}"] if is_running else [], []
+    lag = "the running server's files, which differ from that copy; saving them can take a while"
+    return [lag] if status["config"]["sha256"] != saved.sha256 else [], status["restart_needed"]
