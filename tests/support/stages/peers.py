@@ -6,8 +6,6 @@ from support.waiting import until
 
 PARKED = "  parked: {nameservers: [ns1.example.com], mx: none}\n"
 SECRET = ", secret_file: peers.key"
-# Longer than a reply is delayed, which is how exactly peers can order their changes.
-APART = 0.5
 
 
 def address_of(stage):

@@ -8,7 +8,6 @@ from unittest.mock import AsyncMock, Mock
 import pytest
 from support.stages.clocks import fast_forward
 from support.stages.peers import (
-    APART,
     added_to,
     address_of,
     caught_up,
@@ -21,10 +20,26 @@ from support.waiting import until
 from support.worlds.served import content, write_zones
 
 from rrdns.config.lists.name_validation import ListChange
-from rrdns.features.peers import domain_receiver, domain_sender, protocol
+from rrdns.features.peers import domain_receiver, domain_sender, listener, protocol
 from rrdns.features.peers.model import PEERS
 from rrdns.model.errors import NotSavedError
 from rrdns.model.names import from_text
+from rrdns.service.lists import api_list
+
+
+@pytest.fixture
+def let_an_hour_pass(monkeypatch):
+    """Return a function that advances the clock by which all servers order their changes.
+
+    They can order only changes that are further apart than a reply is delayed.
+    """
+
+    def advance():
+        clock = SimpleNamespace(monotonic=lambda: time.monotonic() + 3600, time=time.time)
+        for module in api_list, domain_receiver, domain_sender, listener:
+            monkeypatch.setattr(module, "time", clock)
+
+    return advance
 
 
 def _part(name, parts=1):
@@ -71,13 +86,13 @@ async def test_a_peer_without_the_entry_confirms_a_shared_removal(start):
     assert peer["confirmed"]
 
 
-async def test_a_late_addition_does_not_undo_a_shared_removal(start, network):
+async def test_a_late_addition_does_not_undo_a_shared_removal(start, network, let_an_hour_pass):
     stages = await start("a.test", "a.test")
     one, two = (stage.service for stage in stages)
     await one.domains.add(["a.test"], "default")
     network.down.update(stage.port for stage in stages)
     await one.domains.add(["a.test"], "default")
-    await asyncio.sleep(APART)
+    let_an_hour_pass()
     await two.domains.remove(["a.test"])
     network.down.clear()
     await caught_up(one)
@@ -100,11 +115,13 @@ async def test_resend_adds_what_leaves_or_waits_in_a_held_back_list(pair, monkey
 
 @pytest.mark.parametrize("first", [0, 1])
 @pytest.mark.parametrize("known", [[], ["a.test"]])
-async def test_the_later_of_two_crossing_changes_wins(stages, pair, network, caplog, first, known):
+async def test_the_later_of_two_crossing_changes_wins(
+    stages, pair, network, caplog, let_an_hour_pass, first, known
+):
     await pair[0].domains.add(known, "default")
     network.down.update(stage.port for stage in stages)
     await pair[0].domains.add(["a.test", "b.test"], "parked")
-    await asyncio.sleep(APART)
+    let_an_hour_pass()
     await pair[1].domains.add(["a.test"], "default")
     for sender in first, 1 - first:
         network.down.remove(stages[1 - sender].port)
@@ -134,11 +151,13 @@ def _is_catch_up():
     return asyncio.current_task().get_name() == "missed-domains"
 
 
-async def test_a_late_change_does_not_replace_that_of_a_third_server(start, network):
+async def test_a_late_change_does_not_replace_that_of_a_third_server(
+    start, network, let_an_hour_pass
+):
     cut_off, two, three = await start("one.test", "two.test", "three.test")
     network.down.update((cut_off.port, two.port, three.port))
     await cut_off.service.domains.add(["a.test", "b.test"], "parked")
-    await asyncio.sleep(APART)
+    let_an_hour_pass()
     network.down.remove(two.port)
     async with sender_of(cut_off.service)._sending:
         await three.service.domains.add(["a.test"], "default")
