@@ -2,12 +2,14 @@
 
 `make test` runs the tests that are not marked `slow`; if COVERAGE is set, it also checks the
 coverage of the pure modules. With arguments, it runs pytest once on them, slow tests included.
+
+Each run of pytest leaves a JUnit report in build/junit/, or in the directory RRDNS_TEST_REPORTS:
+pure.xml and others.xml, hidden.xml, slow.xml, or selected.xml for `make test` with arguments.
 """
 
 import os
 import subprocess
 import sys
-import tempfile
 from collections.abc import Sequence
 from pathlib import Path
 from typing import NamedTuple
@@ -16,6 +18,9 @@ from xml.etree import ElementTree
 from tools import packages
 
 INSTALL_COMMAND = "tools/install_test_programs"
+# The names of two environment variables.
+REQUIRE_PROGRAMS = "RRDNS_REQUIRE_PROGRAMS"
+REPORTS = "RRDNS_TEST_REPORTS"
 # The tests that needed an optional program in the last `make test`, one on each line.
 _PROGRAM_USERS = packages.ROOT / "build/program-users.txt"
 _QUICK = ("-m", "not slow", "--quiet")
@@ -33,20 +38,35 @@ class Result(NamedTuple):
     skipped: int
 
 
-def run_pytest(*runs: Sequence[str]) -> list[Result]:
-    """Run pytest with each list of arguments, all at once; show one output after the other."""
+def are_programs_required() -> bool:
+    """Return whether a test that lacks a program or a privilege fails instead of being skipped."""
+    return os.environ.get(REQUIRE_PROGRAMS) == "1"
+
+
+def report_path(name: str) -> Path:
+    """Return where the run of that name leaves its JUnit report."""
+    return Path(os.environ.get(REPORTS) or packages.ROOT / "build/junit", f"{name}.xml")
+
+
+def run_pytest(**runs: Sequence[str]) -> list[Result]:
+    """Run pytest with each list of arguments, all at once; show one output after the other.
+
+    A run's keyword names its report.
+    """
     # The later runs write to a pipe, where pytest would not use colours.
     colour = ["--color=yes"] if sys.stdout.isatty() and "NO_COLOR" not in os.environ else []
-    with tempfile.TemporaryDirectory() as directory:
-        reports = [Path(directory, f"{number}.xml") for number in range(len(runs))]
-        processes = [
-            subprocess.Popen(
-                [sys.executable, "-m", "pytest", f"--junitxml={report}", *colour, *arguments],
-                stdout=None if report == reports[0] else subprocess.PIPE,
-            )
-            for report, arguments in zip(reports, runs, strict=True)
-        ]
-        return list(map(_follow, processes, reports, strict=True))
+    reports = [report_path(name) for name in runs]
+    for report in reports:
+        # A run that crashes writes no report, and must not be judged by an earlier one.
+        report.unlink(missing_ok=True)
+    processes = [
+        subprocess.Popen(
+            [sys.executable, "-m", "pytest", f"--junitxml={report}", *colour, *arguments],
+            stdout=None if report == reports[0] else subprocess.PIPE,
+        )
+        for report, arguments in zip(reports, runs.values(), strict=True)
+    ]
+    return list(map(_follow, processes, reports, strict=True))
 
 
 def _follow(process: subprocess.Popen[bytes], report: Path) -> Result:
@@ -67,8 +87,8 @@ def run_quick(jobs: str, *, with_coverage: bool) -> Result:
     # reporting from there would double their cost, so they get one process beside the workers.
     quick = (*_QUICK, f"--list-program-users={_PROGRAM_USERS}")
     pure, others = run_pytest(
-        ["--part=pure", *quick, *(_COVERAGE if with_coverage else ())],
-        ["--part=others", *quick, *_PARALLEL, f"--numprocesses={jobs}"],
+        pure=["--part=pure", *quick, *(_COVERAGE if with_coverage else ())],
+        others=["--part=others", *quick, *_PARALLEL, f"--numprocesses={jobs}"],
     )
     if pure.status:
         print("FAILED: the tests of the pure modules; see the first report above.")  # noqa: T201
@@ -79,7 +99,7 @@ def run_quick(jobs: str, *, with_coverage: bool) -> Result:
 def run_slow(jobs: str, arguments: Sequence[str]) -> Result:
     """Run the slow tests: all of them in parallel, or those that the arguments select."""
     parallel = (*_PARALLEL, f"--numprocesses={jobs}")
-    return run_pytest(["-m", "slow", *(arguments or parallel)])[0]
+    return run_pytest(slow=["-m", "slow", *(arguments or parallel)])[0]
 
 
 def run_hidden(jobs: str, arguments: Sequence[str]) -> Result:
@@ -88,7 +108,7 @@ def run_hidden(jobs: str, arguments: Sequence[str]) -> Result:
         users = sorted(set(_PROGRAM_USERS.read_text().splitlines()))
         arguments = [*_QUICK, *_PARALLEL, f"--numprocesses={jobs}", *users]
     # Skips are expected here, so report only failures and errors.
-    return run_pytest(["--hide-programs", "-rfE", *_WITH_SLOW, *arguments])[0]
+    return run_pytest(hidden=["--hide-programs", "-rfE", *_WITH_SLOW, *arguments])[0]
 
 
 def summary(skipped: int, *, is_root: bool) -> str:
@@ -103,7 +123,7 @@ def summary(skipped: int, *, is_root: bool) -> str:
 
 def _check_coverage(pure: Result) -> int:
     # Skipped tests leave lines uncovered, such as those that call the compiled extensions.
-    is_required = not pure.skipped or os.environ.get("CI") == "true"
+    is_required = not pure.skipped or are_programs_required()
     options = ("--show-missing", "--skip-covered", f"--fail-under={100 if is_required else 0}")
     report = [sys.executable, "-m", "coverage", "report"]
     return subprocess.call([*report, *options, *packages.pure_files()])
@@ -124,7 +144,7 @@ def main(arguments: Sequence[str]) -> int:
             _PROGRAM_USERS.write_text("")
             result = run_quick(jobs, with_coverage=bool(os.environ.get("COVERAGE")))
         case _:
-            [result] = run_pytest([*_WITH_SLOW, *arguments])
+            [result] = run_pytest(selected=[*_WITH_SLOW, *arguments])
     print(summary(result.skipped, is_root=os.geteuid() == 0))  # noqa: T201
     return result.status
 

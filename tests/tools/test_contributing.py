@@ -1,4 +1,4 @@
-"""Every file in CONTRIBUTING.md's table "where to change what" exists."""
+"""Every file in CONTRIBUTING.md's tables "where to change what" and of the test helpers exists."""
 
 import re
 from pathlib import Path
@@ -8,8 +8,14 @@ import pytest
 from tools.packages import CORE
 
 ROOT = Path(__file__).parents[2]
-TABLE = (ROOT / "CONTRIBUTING.md").read_text().partition("| to add |")[2].partition("\n\n")[0]
-ROWS = [line.strip("| ").split(" | ") for line in TABLE.splitlines()[2:]]
+
+
+def _rows(heading: str) -> list[list[str]]:
+    table = (ROOT / "CONTRIBUTING.md").read_text().partition(f"| {heading} |")[2]
+    return [line.strip("| ").split(" | ") for line in table.partition("\n\n")[0].splitlines()[2:]]
+
+
+ROWS = _rows("to add")
 
 
 def _paths(cell: str) -> list[str]:
@@ -27,3 +33,12 @@ def test_a_row_names_files_that_exist(change: str, places: str, page: str) -> No
 
 def test_the_table_has_the_usual_changes() -> None:
     assert len(ROWS) >= 10
+
+
+def test_the_listed_helpers_exist() -> None:
+    support = ROOT / "tests/support"
+    helpers = " ".join(cell for _, cell in _rows("to get"))
+    assert _paths(helpers)
+    assert [path for path in _paths(helpers) if not (support / path).exists()] == []
+    for name, path in re.findall(r"`(\w+)` in `(.*?)`", helpers):
+        assert f"class {name}" in (support / path).read_text()

@@ -15,7 +15,7 @@ from support.machines.gvisor import skip_in_gvisor
     ids=["gVisor", "Linux"],
 )
 def test_only_gvisor_skips(monkeypatch, version, expected):
-    monkeypatch.setenv("CI", "true")
+    monkeypatch.setenv("RRDNS_REQUIRE_PROGRAMS", "1")
     monkeypatch.setattr("os.uname", lambda: SimpleNamespace(version=version))
     reason = None
     try:

@@ -1,4 +1,4 @@
-"""A missing program can only cause a skip, however a test starts it. Under CI it is a failure."""
+"""A missing program can only cause a skip, however a test starts it, unless it is required."""
 
 import os
 import shlex
@@ -75,11 +75,12 @@ def test_real_failure_that_names_an_installed_program():
 """
 
 
-def outcomes(directory: Path, ci: str) -> dict[str, set[str]]:
+def outcomes(directory: Path, required: str) -> dict[str, set[str]]:
     """Run the sample tests with the project's conftest.py, and return their outcomes."""
     (directory / "test_careless.py").write_text(CARELESS_TESTS)
     command = [sys.executable, "-m", "pytest", "-p", "conftest", "-o", "anyio_mode=auto"]
-    environment = {**os.environ, "CI": ci, "PYTHONPATH": f"{ROOT}:{ROOT}/tests"}
+    environment = {**os.environ, "CI": "true", "PYTHONPATH": f"{ROOT}:{ROOT}/tests"}
+    environment["RRDNS_REQUIRE_PROGRAMS"] = required
     # Formatting the tracebacks and loading unused plugins would take most of the time.
     command += ["--tb=native", "--assert=plain", "-p", "anyio"]
     environment["PYTEST_DISABLE_PLUGIN_AUTOLOAD"] = "1"
@@ -100,13 +101,13 @@ def outcomes(directory: Path, ci: str) -> dict[str, set[str]]:
 
 
 def test_a_missing_program_skips_and_other_failures_stay(tmp_path: Path) -> None:
-    for name, outcome in outcomes(tmp_path, ci="").items():
+    for name, outcome in outcomes(tmp_path, required="").items():
         assert outcome == {"failure" if "real_failure" in name else "skipped"}, name
 
 
 @pytest.mark.slow
-def test_a_missing_program_fails_under_ci(tmp_path: Path) -> None:
-    for name, outcome in outcomes(tmp_path, ci="true").items():
+def test_a_missing_program_fails_if_programs_are_required(tmp_path: Path) -> None:
+    for name, outcome in outcomes(tmp_path, required="1").items():
         assert outcome in ({"failure"}, {"error"}, {"failure", "error"}), name
 
 
@@ -136,7 +137,7 @@ def test_the_skips_of_all_runs_are_added_up(
     monkeypatch: pytest.MonkeyPatch, statuses: tuple[int, int]
 ) -> None:
     results = [run_tests.Result(statuses[0], 3), run_tests.Result(statuses[1], 4)]
-    monkeypatch.setattr(run_tests, "run_pytest", lambda *_: results)
+    monkeypatch.setattr(run_tests, "run_pytest", lambda **_: results)
     assert run_tests.run_quick("2", with_coverage=True) == run_tests.Result(status=1, skipped=7)
 
 
@@ -147,7 +148,7 @@ def test_each_run_has_its_own_status_and_its_output_in_order(
     monkeypatch.chdir(tmp_path)
     Path("test_first.py").write_text("import pytest\ndef test(): pytest.skip()\n")
     Path("test_second.py").write_text("def test(): assert False\n")
-    results = run_tests.run_pytest(["test_first.py"], ["test_second.py"])
+    results = run_tests.run_pytest(first=["test_first.py"], second=["test_second.py"])
     assert results == [run_tests.Result(0, skipped=1), run_tests.Result(1, skipped=0)]
     output = capfd.readouterr().out
     assert output.index("1 skipped") < output.index("test_second.py") < output.index("1 failed")
@@ -165,10 +166,11 @@ def test_the_tests_that_need_programs_are_listed_and_skip_when_those_are_hidden(
     )
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("CI", "true")
+    monkeypatch.setenv("RRDNS_REQUIRE_PROGRAMS", "1")
     monkeypatch.setenv("PYTHONPATH", f"{ROOT}:{ROOT}/tests")
     monkeypatch.setenv("PYTEST_DISABLE_PLUGIN_AUTOLOAD", "1")
     plugins = ["-p", "conftest", "--tb=native", "--assert=plain"]
-    assert run_tests.run_pytest([*plugins, "--list-program-users=users"]) == [(0, 0)]
+    assert run_tests.run_pytest(listing=[*plugins, "--list-program-users=users"]) == [(0, 0)]
     users = Path("users").read_text().splitlines()
     assert users == ["test_some.py::test_asks", "test_some.py::test_starts"]
     assert run_tests.run_hidden("1", plugins) == run_tests.Result(status=0, skipped=2)

@@ -91,7 +91,7 @@ def test_the_replacement_of_tmpdir_can_hold_programs() -> None:
     assert chosen_directory("/" + "x" * 50, noexec=("/tmp",)) == "/var/tmp"
 
 
-@pytest.mark.parametrize(("ci", "outcome"), [("", pytest.skip), ("true", pytest.fail)])
+@pytest.mark.parametrize(("required", "outcome"), [("", pytest.skip), ("1", pytest.fail)])
 @pytest.mark.parametrize(
     ("require", "method", "code"),
     [
@@ -100,10 +100,10 @@ def test_the_replacement_of_tmpdir_can_hold_programs() -> None:
         (ipv6.require_ipv6_sockets, "__init__", errno.EAFNOSUPPORT),
     ],
 )
-def test_missing_ipv6_skips_but_fails_under_ci(
-    monkeypatch, require, method, code, ci, outcome
+def test_missing_ipv6_skips_but_fails_if_programs_are_required(
+    monkeypatch, require, method, code, required, outcome
 ) -> None:
-    monkeypatch.setenv("CI", ci)
+    monkeypatch.setenv("RRDNS_REQUIRE_PROGRAMS", required)
     monkeypatch.setattr(socket.socket, method, Mock(side_effect=OSError(code, os.strerror(code))))
     # Catch both, because a skip that escaped would not fail this test.
     with pytest.raises((pytest.skip.Exception, pytest.fail.Exception), match="IPv6") as raised:

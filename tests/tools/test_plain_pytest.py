@@ -77,6 +77,8 @@ def test_a_missing_library_gets_one_line_with_the_install_command(module: str) -
 @pytest.mark.timeout(1800)
 def test_the_dev_extra_is_enough_to_collect_the_tests(tmp_path: Path, monkeypatch) -> None:
     monkeypatch.delenv("PYTHONPATH", raising=False)
+    # The tests would insist on the C extensions.
+    monkeypatch.delenv("RRDNS_REQUIRE_PROGRAMS", raising=False)
     source = tmp_path / "rrdns"
     ignored = (pattern.rstrip("/") for pattern in (ROOT / ".gitignore").read_text().split())
     shutil.copytree(ROOT, source, ignore=shutil.ignore_patterns(".git", *ignored))
@@ -88,8 +90,7 @@ def test_the_dev_extra_is_enough_to_collect_the_tests(tmp_path: Path, monkeypatc
     run(source, *install, **{**for_downloads(), "RRDNS_NATIVE": "skip"})
 
     def collected(*options: str) -> set[str]:
-        # Under CI=true, the tests would insist on the C extensions.
-        output = run(source, "venv/bin/pytest", "--collect-only", "--quiet", *options, CI="")
+        output = run(source, "venv/bin/pytest", "--collect-only", "--quiet", *options)
         return set(re.findall(r"(?m)^tests/.*::.*", output))
 
     plain = collected()

@@ -1,4 +1,4 @@
-"""`require_program`: under CI, a missing program fails the test instead of skipping it."""
+"""`require_program`: a missing program skips the test, or fails it if programs are required."""
 
 import re
 from pathlib import Path
@@ -17,15 +17,19 @@ BASE_PACKAGES = {"apt", "bash", "coreutils", "dpkg"}
 def test_a_missing_program_skips_with_the_way_to_install_it(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    monkeypatch.delenv("CI", raising=False)
+    monkeypatch.delenv("RRDNS_REQUIRE_PROGRAMS", raising=False)
+    monkeypatch.setenv("CI", "true")
     with pytest.raises(pytest.skip.Exception, match=r"apt-get install postfix$"):
         require_program("/nowhere/postconf")
 
 
-def test_a_missing_program_fails_under_ci(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setenv("CI", "true")
-    with pytest.raises(pytest.fail.Exception, match="postconf is not installed here"):
+def test_a_missing_program_fails_if_programs_are_required(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("RRDNS_REQUIRE_PROGRAMS", "1")
+    # Catch both, because a skip that escaped would not fail this test.
+    with pytest.raises((pytest.skip.Exception, pytest.fail.Exception)) as raised:
         require_program("/nowhere/postconf")
+    assert raised.type is pytest.fail.Exception
+    raised.match("RRDNS_REQUIRE_PROGRAMS is set, but /nowhere/postconf is not installed here")
 
 
 def test_no_package_name_is_guessed() -> None:

@@ -16,7 +16,7 @@ def is_gvisor() -> bool:
 def skip_in_gvisor(feature: str) -> None:
     """Skip the test in every gVisor, because at least one version lacks a feature that it needs.
 
-    The test is skipped under CI=true too, because nothing can be installed to cure that.
+    The test is skipped even with RRDNS_REQUIRE_PROGRAMS=1, because no package can cure that.
     """
     # Report the caller's line as the place of the skip.
     __tracebackhide__ = True

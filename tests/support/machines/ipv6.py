@@ -1,4 +1,4 @@
-"""Checks for IPv6, which many containers lack; without it a test skips, or fails in CI."""
+"""Checks for IPv6, which many containers lack; a test treats it like a missing program."""
 
 import socket
 

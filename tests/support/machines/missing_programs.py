@@ -1,7 +1,7 @@
 """A pytest plugin: a test that fails because a program is not installed is skipped instead.
 
 `require_program` skips early and is the better way. This plugin covers the tests that lack such a
-call. Under CI=true it does nothing, so those tests fail there.
+call. With RRDNS_REQUIRE_PROGRAMS=1 it does nothing, so those tests fail.
 
 A failure is attributed to a program that is not installed if
 - Python could not execute the program,
@@ -21,7 +21,8 @@ from functools import wraps
 
 import pytest
 
-from support.machines.programs import PACKAGES, find_program, is_ci, not_installed, required
+from support.machines.programs import PACKAGES, find_program, not_installed, required
+from tools.run_tests import are_programs_required
 
 # A bare name, or a path in a system directory: a missing file of the project is a real failure.
 _PROGRAM = r"((?:/(?:usr|bin|sbin|opt)/[\w.+/-]*)?[\w.+-]+)"
@@ -71,7 +72,7 @@ def pytest_runtest_teardown(item: pytest.Item) -> None:
 def pytest_runtest_makereport(item: pytest.Item, call: pytest.CallInfo) -> Iterator[None]:
     """Turn the failure of a test or of its fixtures into a skip if a program is missing."""
     report = yield
-    if report.failed and call.excinfo is not None and not is_ci():
+    if report.failed and call.excinfo is not None and not are_programs_required():
         output = "\n".join(text for _, text in report.sections)
         if program := _missing_program(call.excinfo.value, output):
             # A teardown failure counts as passed, because the test's own outcome was already

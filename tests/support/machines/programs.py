@@ -1,4 +1,8 @@
-"""Checks for programs and privileges that a test needs; without them it skips, or fails in CI."""
+"""Checks for programs and privileges that a test needs.
+
+Without them, the test is skipped. With RRDNS_REQUIRE_PROGRAMS=1, which `.ci/run` sets, it fails.
+`CI=true` has no such effect, because forges set it on runners that lack the programs.
+"""
 
 import os
 import resource
@@ -13,6 +17,7 @@ import pytest
 
 from support.machines.gvisor import skip_in_gvisor
 from support.waiting import DEADLINE_SECONDS
+from tools.run_tests import REQUIRE_PROGRAMS, are_programs_required
 
 # program -> the Debian package that has it
 PACKAGES = {
@@ -152,11 +157,6 @@ def require_compiler() -> str:
     return compiler
 
 
-def is_ci() -> bool:
-    """Return whether this is a CI run, in which a missing program or privilege is a failure."""
-    return os.environ.get("CI") == "true"
-
-
 def require_systemd_analyze() -> str:
     """Return the path of systemd-analyze; an ordinary user can run it only where systemd runs."""
     if os.geteuid() and not Path("/run/systemd").exists():
@@ -165,7 +165,7 @@ def require_systemd_analyze() -> str:
 
 
 def require_namespaces() -> None:
-    """Skip the test (fail it under CI) if network namespaces cannot be created."""
+    """Skip the test if network namespaces cannot be created."""
     skip_in_gvisor("network namespaces with nftables and routing rules")
     require_program("ip")
     if not _can_make_namespaces():
@@ -173,7 +173,7 @@ def require_namespaces() -> None:
 
 
 def require_prlimit() -> None:
-    """Skip the test (fail it under CI) if Python cannot set the limits of another process."""
+    """Skip the test if Python cannot set the limits of another process."""
     if not hasattr(resource, "prlimit"):
         missing("this build of Python lacks resource.prlimit")
 
@@ -186,9 +186,9 @@ def without_root_privileges() -> list[str]:
 
 
 def missing(reason: str) -> NoReturn:
-    """Skip the test with a reason; under CI=true fail it, so that nothing goes unseen."""
-    if is_ci():
-        pytest.fail(f"CI has all programs and privileges, but {reason}", pytrace=False)
+    """Skip the test with a reason; fail it if the programs are required."""
+    if are_programs_required():
+        pytest.fail(f"{REQUIRE_PROGRAMS} is set, but {reason}", pytrace=False)
     pytest.skip(reason, allow_module_level=True)
 
 
