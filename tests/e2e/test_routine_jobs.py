@@ -119,6 +119,11 @@ async def override(site: Installation, _text: str) -> None:
         await site.until_returned(*returned)
 
 
+async def preview(site: Installation, text: str) -> None:
+    # The command for CI needs no server, so unit/cli/test_preview.py runs it.
+    await _shell(site, f"{_scripts(text)[0].strip()} | grep '^no changes from'")
+
+
 async def add_and_remove(site: Installation, _text: str) -> None:
     await _set_node(site, "filter4", "192.0.2.41")
     await site.until_returned(*ALL, "filter4")
@@ -378,6 +383,7 @@ JOBS = {
     "Drain a node": drain,
     "Reset a node": reset,
     "Override the health checks": override,
+    "Preview a change": preview,
     "Add or remove a node": add_and_remove,
     "Add an MX name": add_mx_name,
     "Rotate the peers' key": rotate_key,

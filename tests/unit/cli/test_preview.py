@@ -2,6 +2,7 @@
 
 import asyncio
 import json
+import re
 import shutil
 from pathlib import Path
 
@@ -10,6 +11,8 @@ from click.testing import CliRunner
 from support.stages.verbs import Rrdns
 
 from rrdns.cli import cli
+
+ROOT = Path(__file__).parents[3]
 
 
 def _edit(path: Path, old: str, new: str) -> None:
@@ -129,3 +132,196 @@ async def test_a_loss_in_a_copy_is_advised_to_install_it_first(stage):
     result = await asyncio.to_thread(CliRunner().invoke, cli, arguments)
     assert "only after the files are installed\n" in result.stderr
     assert "domains: 100 removed" in result.stdout
+
+
+def _add_source(config_path: Path, item: str) -> None:
+    config_path.write_text(f"{config_path.read_text()}  - {item}\n")
+
+
+def _diff(rrdns: Rrdns, older: str, *options: str) -> dict:
+    return json.loads(rrdns("check-config", "--json", "--from", older, *options).stdout)["diff"]
+
+
+def _changed(rrdns: Rrdns, older: str) -> dict[str, list[str]]:
+    return {each["subject"]: each["changed"] for each in _diff(rrdns, older)["details"]}
+
+
+def test_the_manuals_commands_show_its_example_and_fail_for_a_loss(tmp_path, monkeypatch):
+    section = (ROOT / "docs/operations.md").read_text().partition("## Preview a change")[2]
+    _, example, in_ci = re.findall(r"(?s)```[^\n]*\n(.*?)```", section.partition("\n## ")[0])
+    nodes = "nodes: {filter1: 192.0.2.11, filter2: 192.0.2.21}\n"
+    zones = (
+        "zones: {example.com: {nameservers: {ns1: 198.51.100.53, ns2: 203.0.113.53},"
+        " hosts: {mx1: {role: primary}, mx2: {addresses: [192.0.2.8, 192.0.2.9]}}}}\n"
+        "profiles: {default: {nameservers: [ns1.example.com, ns2.example.com],"
+        " mx: [10 mx1.example.com, 20 mx2.example.com]}}\ndomains:\n"
+    )
+    for name in "main", "branch":
+        path = tmp_path / name / "rrdns.yaml"
+        path.parent.mkdir()
+        path.write_text(f"server: {{state_directory: null}}\n{nodes}{zones}")
+        _with_list(path, 100)
+    monkeypatch.chdir(path.parent)
+    _edit(path, "filter2: 192.0.2.21", "filter4: 192.0.2.41")
+    _edit(path, "{role: primary}", "{role: primary, ttl: 30}")
+    passed = CliRunner().invoke(cli, in_ci.split()[1:])
+    assert (passed.exit_code, passed.stdout.endswith(example)) == (0, True), passed.output
+    _with_list(path, 50)
+    assert CliRunner().invoke(cli, in_ci.split()[1:]).exit_code == 1
+
+
+def test_a_shared_file_is_not_called_unchanged(rrdns: Rrdns, config_path: Path) -> None:
+    _with_list(config_path, 5)
+    older = shutil.copy(config_path, config_path.with_name("older.yaml"))
+    gap = f"the files that both versions read: {config_path.with_name('listed.txt')}"
+    assert rrdns("check-config", "--from", str(older)).stdout.splitlines()[1:] == [
+        f"cannot tell whether anything differs from {older}:",
+        f"  not compared: {gap}",
+    ]
+    diff = _diff(rrdns, str(older))
+    assert (diff["changed"], diff["not_compared"]) == (None, [gap])
+
+
+def test_a_list_is_compared_only_if_both_versions_are_known(rrdns, config_path):
+    _add_source(config_path, "{command: {run: [echo, a.test]}}")
+    older = _older(config_path)
+    assert _diff(rrdns, older)["not_compared"] == ["the list echo, which was not fetched"]
+    assert _diff(rrdns, older, "--fetch")["changed"] is False
+    _edit(config_path, "a.test", "b.test")
+    assert _diff(rrdns, older, "--fetch")["not_compared"] == ["the former domains of the list echo"]
+
+
+def test_each_checkout_has_its_own_list_program(rrdns: Rrdns, config_path: Path) -> None:
+    program = config_path.with_name("export.sh")
+    program.write_text("#!/bin/sh\necho a.test\n")
+    program.chmod(0o755)
+    _add_source(config_path, "{command: {run: [./export.sh]}}")
+    assert _diff(rrdns, _older(config_path), "--fetch")["changed"] is None
+
+
+def test_accept_lets_the_repair_of_an_invalid_file_pass(rrdns: Rrdns, config_path: Path) -> None:
+    older = _older(config_path)
+    _edit(Path(older), "nodes:", "nodez:")
+    refused = rrdns("check-config", "--strict", "--from", older)
+    assert refused.exit_code == 2
+    assert f"cannot compare with {older}: {older}:" in refused.stderr
+    accepted = rrdns("check-config", "--strict", "--from", older, "--accept")
+    assert accepted.exit_code == 0
+    assert "not compared: everything" in accepted.stdout
+    assert rrdns("check-config", "--from", f"{older}.typo", "--accept").exit_code == 2
+
+
+def test_a_new_source_excuses_only_lost_domains(rrdns: Rrdns, config_path: Path) -> None:
+    records = "".join(f"      web{n}: {{type: A, value: 192.0.2.80}}\n" for n in range(9))
+    _edit(config_path, "profiles:", f"    records:\n{records}profiles:")
+    _with_list(config_path, 100)
+    older = _older(config_path)
+    _edit(config_path, f"    records:\n{records}", "")
+    _edit(config_path, "file: listed.txt", "command: {run: ['false']}")
+    result = rrdns("check-config", "--strict", "--from", older)
+    assert result.exit_code == 1
+    assert "warning: `records` of the zone example.com has lost 9 of its 9 names" in result.stderr
+    assert "domains are gone" not in result.stderr
+
+
+@pytest.mark.parametrize(
+    ("successor", "status"),
+    [("api: true", 1), ("command: {run: ['true']}", 1), ("command: {run: [echo, a.test]}", 0)],
+)
+def test_a_source_may_only_give_way_to_one_with_domains(rrdns, config_path, successor, status):
+    _add_source(config_path, "{command: {run: ['false']}}")
+    older = _older(config_path)
+    _edit(config_path, "command: {run: ['false']}", successor)
+    result = rrdns("check-config", "--fetch", "--from", older)
+    assert ("warning: domains: the source false is gone" in result.stderr) == bool(status)
+
+
+def test_turning_dnssec_off_is_a_loss(rrdns: Rrdns, config_path: Path) -> None:
+    older = _older(config_path)
+    _edit(Path(older), "nodes:", "dnssec: {keys: keys}\nnodes:")
+    _edit(Path(older), "    hosts:", "    dnssec: true\n    hosts:")
+    _edit(Path(older), "    ttl: 5m", "    ttl: 5m\n    dnssec: true")
+    result = rrdns("check-config", "--strict", "--from", older)
+    assert result.exit_code == 1
+    assert re.findall("rrdns dnssec withdraw (.*)`", result.stderr) == [
+        "profile:other",
+        "example.com",
+    ]
+    assert result.stderr.count("add --accept to this check") == 1
+
+
+def test_a_domain_that_leaves_a_signed_profile_loses_its_key(rrdns, config_path):
+    _edit(config_path, "nodes:", "dnssec: {keys: keys}\nnodes:")
+    _edit(config_path, "    ttl: 5m", "    ttl: 5m\n    dnssec: true")
+    older = _older(config_path)
+    _edit(config_path, "profile: other, names", "profile: default, names")
+    assert "the signing key changed for 1 of them" in _diff(rrdns, older)["changes"][-1]
+
+
+def test_health_settings_are_shown_for_renamed_nodes(rrdns: Rrdns, config_path: Path) -> None:
+    older = _older(config_path)
+    _edit(config_path, "server1: {", "filter1: {health: {transaction: false}, ")
+    _edit(
+        config_path,
+        "server2: {primary: 192.0.2.21,",
+        "new: {health: {fall: 9}, primary: 192.0.2.31,",
+    )
+    changed = _changed(rrdns, older)
+    assert changed["health of filter1"][0] == "transaction: default -> false"
+    assert changed["health of new"] == ["fall: 2 -> 9"]
+
+
+def _with_hosted_zones(config_path: Path, count: int) -> str:
+    """Add hosted zones with MX records of their own, and return an older copy."""
+    for number in range(count):
+        config_path.with_name(f"shop{number}.test.zone").write_text(
+            f"$ORIGIN shop{number}.test.\n@ 60 SOA ns1.example.com. root 1 3600 600 86400 60\n"
+            "@ 60 NS ns1.example.com.\n@ 60 MX 10 mail.example.net.\n"
+        )
+    _add_source(config_path, "{profile: default, zone_files: '*.zone'}")
+    return _older(config_path)
+
+
+def test_hosted_zones_that_get_other_mx_records_are_counted(rrdns, config_path):
+    older = _with_hosted_zones(config_path, 4)
+    some = "in 4 of them (shop0.test, shop1.test, shop2.test and 1 more)"
+    _edit(config_path, "  default:\n", "  default:\n    overlay: [records]\n")
+    assert _changed(rrdns, older) == {
+        "profile default, used by 5 domains": ["overlay: [mx, records] -> [records]"],
+        "hosted zones": [f"MX records: changed {some}"],
+    }
+    _edit(config_path, "profile: default, zone_files", "profile: other, zone_files")
+    assert f"profile: default -> other {some}" in _changed(rrdns, older)["hosted zones"]
+
+
+def test_a_hosted_zones_new_serial_is_a_change(rrdns: Rrdns, config_path: Path) -> None:
+    older = _with_hosted_zones(config_path, 2)
+    _edit(config_path.with_name("shop1.test.zone"), "root 1", "root 2")
+    assert _changed(rrdns, older) == {"hosted zones": ["serial: changed in 1 of them (shop1.test)"]}
+
+
+def test_a_catalogs_new_profile_is_shown(rrdns: Rrdns, config_path: Path) -> None:
+    _add_source(config_path, "{catalog: c.test, primaries: [{address: 192.0.2.53}]}")
+    older = _older(config_path)
+    _edit(config_path, "{catalog:", "{profile: other, catalog:")
+    assert _changed(rrdns, older) == {"sources of domains": ["c.test profile: default -> other"]}
+
+
+def test_the_examples_are_the_alphabetically_first(rrdns: Rrdns, config_path: Path) -> None:
+    _with_list(config_path, 200)
+    older = _with_hosted_zones(config_path, 9)
+    _with_list(config_path, 1)
+    for file in config_path.parent.glob("shop[1-8]*"):
+        file.unlink()
+    customers = ", ".join(f"customer{number}.test" for number in (1, 10, 100, 101, 102))
+    assert _diff(rrdns, older)["changes"] == [
+        "zones: removed shop1.test., shop2.test., shop3.test., shop4.test., shop5.test. and 3 more",
+        f"domains: 199 removed ({customers} and 194 more)",
+    ]
+
+
+def test_a_line_end_in_a_path_forges_no_line(rrdns: Rrdns, config_path: Path) -> None:
+    older = _older(config_path)
+    _add_source(config_path, r'{command: {run: ["list\nno changes"]}}')
+    lines = rrdns("check-config", "--from", older).stdout.splitlines()
+    assert r"  sources of domains: added list\nno changes" in lines
