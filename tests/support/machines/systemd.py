@@ -6,7 +6,7 @@ It sees the files of the host or of another root directory. Its changes are disc
 import os
 import shlex
 import subprocess
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from pathlib import Path
 
@@ -43,6 +43,12 @@ rm -f var/lib/man-db/auto-update
 mkdir -p etc/tmpfiles.d
 ln -sf /dev/null etc/tmpfiles.d/tmp.conf
 ln -s /proc/self/fd dev/fd
+shift 2
+while [ $# -gt 0 ]; do
+  mkdir -p ".$1"
+  mount --bind -o ro "$2" ".$1"
+  shift 2
+done
 ip link set lo up
 mkdir run/old
 pivot_root . run/old
@@ -90,15 +96,21 @@ class Machine:
 
 
 @contextmanager
-def systemd_machine(directory: Path, root: Path = Path("/")) -> Iterator[Machine]:
-    """Boot a machine whose files are those below `root`, and end it afterwards."""
+def systemd_machine(
+    directory: Path, root: Path = Path("/"), mounts: Mapping[str, Path] = frozendict()
+) -> Iterator[Machine]:
+    """Boot a machine whose files are those below `root`, and end it afterwards.
+
+    `mounts` maps paths in the machine to directories of the host, which it can then read there.
+    """
     require_program("nsenter")
     require_program("systemd-analyze")
     require_namespaces()
     group = _control_group()
     mount = directory / "machine"
     mount.mkdir()
-    boot = shlex.join(["sh", "-c", _BOOT, "sh", str(root), str(mount)])
+    pairs = [str(path) for pair in mounts.items() for path in pair]
+    boot = shlex.join(["sh", "-c", _BOOT, "sh", str(root), str(mount), *pairs])
     unshare = "unshare --mount --pid --uts --ipc --net --cgroup --fork --kill-child"
     script = f"echo $$ >{group}/cgroup.procs; exec {unshare} {boot}"
     outer = Background(["sh", "-c", script], directory / "console.log")
