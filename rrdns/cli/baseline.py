@@ -2,7 +2,7 @@
 
 import os
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Container, Sequence
 from dataclasses import replace
 from pathlib import Path
 from typing import NamedTuple
@@ -98,36 +98,37 @@ def from_file(file: str, new: Config) -> Baseline:
 
 def from_state(config: Config) -> Baseline:
     """Load the last accepted configuration. Raises UnreadableError if there is no usable one."""
-    state, loaded = _saved(config, SavedFileReader)
-    written = time.gmtime(AcceptedFile(Path(state)).path.stat().st_mtime)
-    name = f"{_ACCEPTED} (saved {time.strftime('%Y-%m-%d %H:%M:%S UTC', written)})"
+    file, archive = _archive(config)
+    try:
+        loaded = load(config.path, tolerant=True, recall=kept_list, reader=SavedFileReader(archive))
+    except RrdnsError as error:
+        raise _unusable(_ACCEPTED, str(error)) from error
+    saved_at = time.strftime("%Y-%m-%d %H:%M:%S UTC", time.gmtime(file.stat().st_mtime))
+    name, state = f"{_ACCEPTED} (saved {saved_at})", str(file.parent)
     return Baseline(name, loaded, state, saved_contents(state, loaded.config, config))
 
 
-def hosts_from_state(config: Config) -> Baseline | None:
-    """Like `from_state`, without the hosted zones, which are slow to load; None on a new server."""
+def hosts_from_state(new: LoadResult) -> Baseline | None:
+    """Like `from_state`, without the customers, which are slow to load; None on a new server."""
     try:
-        state, loaded = _saved(config, _WithoutZones)
-    except UnreadableError:
+        file, archive = _archive(new.config, skipped=new.files.keys() - new.originals.keys())
+        loaded = load(new.config.path, tolerant=True, reader=_WithoutZones(archive))
+    except RrdnsError:
         return None
-    return Baseline(_ACCEPTED, loaded, state)
+    return Baseline(_ACCEPTED, loaded, str(file.parent))
 
 
-def _saved(config: Config, reader: Callable[[AcceptedArchive], Reader]) -> tuple[str, LoadResult]:
-    """Return the state directory, and the configuration that is saved in it."""
+def _archive(config: Config, skipped: Container[str] = ()) -> tuple[Path, AcceptedArchive]:
     state = config.server.state_directory
     if state is None:
         raise _unusable(_ACCEPTED, "there is no state directory; name an older file with --from")
     file = AcceptedFile(Path(state))
     # Test first, because `load` logs an error for a user who may not read the file.
-    archive = file.load(config.path) if os.access(file.path, os.R_OK) else None
+    archive = file.load(config.path, skipped=skipped) if os.access(file.path, os.R_OK) else None
     if archive is None:
         why = f"{state} has no copy of {config.path} that this user can read"
         raise _unusable(_ACCEPTED, f"{why}; name an older file with --from")
-    try:
-        return state, load(config.path, tolerant=True, recall=kept_list, reader=reader(archive))
-    except RrdnsError as error:
-        raise _unusable(_ACCEPTED, str(error)) from error
+    return file.path, archive
 
 
 def _unusable(name: str, errors: str) -> UnreadableError:

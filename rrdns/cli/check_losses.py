@@ -36,7 +36,7 @@ def about_losses(
     """
     config, lists = loaded.config, loaded_lists(fetched)
     older = baseline if baseline and baseline.state is None else None
-    recall: Recall = (lambda _, name: older.loaded.texts.get(name)) if older else kept_list
+    recall: Recall = (lambda _, name: older.loaded.lists.get(name)) if older else kept_list
     if held := list(held_files(loaded, recall)):
         yield from held
         # The last good list stands in, so that the domains of a held-back one do not count as lost.

@@ -21,6 +21,7 @@ from rrdns.cli.setting_changes import (
     zone_settings,
 )
 from rrdns.model.abridged import abridged, some_domains
+from rrdns.model.domains import DomainMap
 from rrdns.model.hosts import Host, Member
 from rrdns.model.names import Name, prefix_to_text, to_text
 from rrdns.model.rrtypes import MX, SOA, type_text
@@ -85,9 +86,13 @@ def _of_profiles(old: Config, new: Config) -> Iterator[Detail]:
 
 
 def _domains_by_profile(config: Config) -> Counter[str]:
-    hosted = {apex: profile.name for apex, profile in config.hosted_zones()}
-    listed = (profile.name for name, profile in config.domains.items() if name not in hosted)
-    return Counter(hosted.values()) + Counter(listed)
+    counts = DomainMap.of(config.domains).count_by_profile()
+    for apex, profile in config.hosted_zones():
+        counts[profile.name] += 1
+        # A hosted zone takes precedence over a list that names its domain too.
+        if listed := config.domains.get(apex):
+            counts[listed.name] -= 1
+    return counts
 
 
 def _of_records(

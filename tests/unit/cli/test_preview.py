@@ -325,3 +325,27 @@ def test_a_line_end_in_a_path_forges_no_line(rrdns: Rrdns, config_path: Path) ->
     _add_source(config_path, r'{command: {run: ["list\nno changes"]}}')
     lines = rrdns("check-config", "--from", older).stdout.splitlines()
     assert r"  sources of domains: added list\nno changes" in lines
+
+
+def test_a_listed_domain_with_a_hosted_zone_counts_once(rrdns: Rrdns, config_path: Path) -> None:
+    config_path.with_name("listed.txt").write_text("shop0.test\n")
+    _add_source(config_path, "{file: listed.txt}")
+    older = _with_hosted_zones(config_path, 2)
+    _edit(config_path, "20 mx2", "30 mx2")
+    assert "profile default, used by 3 domains" in _changed(rrdns, older)
+
+
+async def test_a_copy_is_compared_with_the_saved_hosts(stage):
+    (stage.path.parent / "state").mkdir()
+    stage.write("127.0.4.1", check="none")
+    _edit(stage.path, "state_directory: null", "state_directory: state")
+    _with_list(stage.path, 100)
+    _with_hosted_zones(stage.path, 2)
+    copy = shutil.copy(stage.path, stage.path.with_name("copy.yaml"))
+    addresses = [f"127.0.5.{number}" for number in range(1, 5)]
+    _edit(stage.path, "    hosts:\n", f"    hosts:\n      mx9: {{addresses: {addresses}}}\n")
+    async with stage.running():
+        pass
+    arguments = ["check-config", "-c", str(copy), "--installed-as", str(stage.path)]
+    result = await asyncio.to_thread(CliRunner().invoke, cli, arguments)
+    assert "mx9.example.com would go from 4 IPv4 addresses to 0" in result.stderr

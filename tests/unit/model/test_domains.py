@@ -243,3 +243,11 @@ def test_a_growing_map_moves_its_names_in_batches() -> None:
         builder.add(names[2500:], PROFILES[1])
     assert [len(call.args[3]) for call in insert.call_args_list] == [1000, 1000, 500, 2500]
     assert builder.build() == {name: PROFILES[at // 2500] for at, name in enumerate(names)}
+
+
+def test_domains_are_counted_by_profile_with_later_changes() -> None:
+    default, parked, third = PROFILES
+    domains = DomainMap.of({ONE: default, TWO: default})
+    assert domains.count_by_profile() == Counter(default=2)
+    changed = domains.changed({ONE: parked, THREE: third}, [TWO])
+    assert changed.count_by_profile() == Counter(parked=1, third=1)
