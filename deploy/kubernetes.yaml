@@ -38,8 +38,9 @@ spec:
   podManagementPolicy: Parallel  # ns2 must start even if ns1 cannot
   # The pause between the two pods' updates: a cloud's load balancer can take minutes to use a new
   # pod. With Parallel, Kubernetes before 1.34 ignores it. There, add the line
-  # `updateStrategy: {type: OnDelete}`. After each `kubectl apply` that changes the pods, delete
-  # rrdns-1, and delete rrdns-0 once ns2's address answers again. Skip `kubectl rollout status`.
+  #   updateStrategy: {type: OnDelete, rollingUpdate: null}
+  # After each `kubectl apply` that changes the pods, delete rrdns-1, and delete rrdns-0 once ns2's
+  # address answers again. Skip `kubectl rollout status`.
   minReadySeconds: 300
   selector: {matchLabels: {app: rrdns}}
   template:
