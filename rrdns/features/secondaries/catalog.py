@@ -20,12 +20,13 @@ _INVALID = b"\x07invalid" + ROOT
 _DIGEST_BYTES = 12
 _LABEL_LENGTH = bytes([2 * _DIGEST_BYTES])
 _TTL_SECONDS = 0
+REFRESH_SECONDS = 600
 
 
 def soa(serial: int) -> RRset:
     """Return the SOA of a catalog; MNAME and RNAME are "invalid.", as they are never used."""
     # Refresh, retry, expire and minimum: RFC 9432's example, but refreshed more often.
-    timers = struct.pack("!5I", serial, 600, 60, 2147483646, 0)
+    timers = struct.pack("!5I", serial, REFRESH_SECONDS, 60, 2147483646, 0)
     return RRset(SOA, _TTL_SECONDS, (_INVALID + _INVALID + timers,))
 
 
