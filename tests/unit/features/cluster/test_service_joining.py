@@ -60,7 +60,7 @@ class Stage:
 
     def goes_by_its_own_checks(self) -> bool:
         decided = self.cluster_member.decide(self.checking.checks.assessments())
-        return set(labels(decided).values()) == {"pending"}
+        return set(labels(decided).values()) == {"unknown"}
 
 
 @pytest.fixture
