@@ -68,8 +68,8 @@ def check_local_addresses(
     if found := misplaced_private(hosts.values()):
         addresses = list(dict.fromkeys(member.target.address for _, member in found))
         message = (
-            f"the private address {abridged(addresses, _SHOWN)} is returned beside public ones: a"
-            " sender that has it too can bounce all mail. Write the public address here; behind"
+            f"private addresses are returned beside public ones ({abridged(addresses, _SHOWN)}): a"
+            " sender that has one too can bounce all mail. Write the public address here; behind"
             " NAT, put the private one in the node's `health.check_address`"
         )
         report.warning(place_of(*found[0]), message)

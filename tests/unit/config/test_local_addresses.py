@@ -119,7 +119,7 @@ def test_loopback_that_is_never_returned_with_real_addresses_is_valid(messages, 
 def test_private_addresses_beside_public_ones_get_one_warning(messages, nodes, shown):
     found = messages(REAL, *nodes)
     assert places(found) == [("warning", 3, "nodes.b")]
-    assert f"the private address {shown} is returned beside public ones" in found[0].message
+    assert f"private addresses are returned beside public ones ({shown})" in found[0].message
 
 
 @pytest.mark.parametrize(
