@@ -49,15 +49,15 @@ class Baseline(NamedTuple):
     def dropped_sources(self, config: Config, fetched: Lists) -> list[str]:
         """Return the removed sources whose domains are in no file, unless a new one may have them.
 
-        The API's list is empty when it is new.
+        Only a fetched list can: the API and a catalog have no domains yet when they are new.
         """
         old, former = self.loaded.config, former_names(self.loaded.config, config)
-        had = {source.name for source in old.sources.others}.difference(former.values())
-        has = {source.name for source in config.sources.others}.difference(former)
-        had |= {feed.name for feed in old.intake.feeds if feed.catalog}
-        has |= {feed.name for feed in config.intake.feeds if feed.catalog}
-        empty = {API, *(name for name, domains in fetched.items() if not domains)}
-        return [] if has - had - empty else sorted(had - has)
+        added = {source.name for source in config.sources.others} - {API, *former}
+        if any(name not in fetched or fetched[name] for name in added):
+            return []
+        lists = {source.name for source in old.sources.others}.difference(former.values())
+        catalogs = {feed.name for feed in old.intake.feeds if feed.catalog}
+        return sorted(lists | catalogs.difference(feed.name for feed in config.intake.feeds))
 
 
 def former_names(old: Config, new: Config) -> dict[str, str]:

@@ -5,6 +5,7 @@ from dataclasses import replace
 
 from rrdns.config.files.loader import LoadResult, Recall
 from rrdns.config.lint import ADDRESS, ALIAS, ServedContents
+from rrdns.config.lists.claims import Lists
 from rrdns.config.lists.losses import losses_besides_domains
 from rrdns.config.lists.refusals import ACCEPT_ADVICE
 from rrdns.config.lists.shrinking import HeldBackList, why_held_back
@@ -14,6 +15,7 @@ from rrdns.model.domains import NO_DOMAINS
 from rrdns.model.errors import Problem, Severity
 from rrdns.model.names import to_bare_text
 from rrdns.model.settings import Config
+from rrdns.model.sources import API
 from rrdns.model.targets import Family
 from rrdns.service.cold_start import Comparison, compare, lost_since_accepted
 from rrdns.store.lists import kept_list
@@ -48,9 +50,7 @@ def about_losses(
         found = lost_since_accepted(loaded, lists)
     else:
         found = compare(older.loaded, loaded, older.contents(config, lists), lists)[0]
-        for name in older.dropped_sources(config, lists):
-            text = f"the source {name} is gone, with all of its domains; {ACCEPT_ADVICE}"
-            yield _warning(path, "domains", text)
+        yield from _unseen_domains(path, older, config, lists)
         yield from _unsigned(path, older.loaded.config, config)
     if found is not None:
         yield from _refused(path, found, "" if fetched else ": test them with --fetch")
@@ -82,6 +82,20 @@ def _refused(path: str, found: Comparison, advice: str) -> Iterator[Problem]:
         refusal = replace(refusal, losses=losses_besides_domains(found.before, refusal.served))
     if refusal.losses:
         yield replace(refusal.problem(), file=path, severity=Severity.WARNING)
+
+
+def _unseen_domains(path: str, older: Baseline, new: Config, fetched: Lists) -> Iterator[Problem]:
+    """Warn of the losses that a server would see in the lists which are in no file."""
+    texts = [
+        f"the source {name} is gone, with all of its domains"
+        for name in older.dropped_sources(new, fetched)
+    ]
+    texts += (
+        f"the profile {source.profile} is gone, which the API's domains may still use"
+        for source in older.loaded.config.sources.others
+        if source.name == API and source.profile not in new.profiles
+    )
+    return (_warning(path, "domains", f"{text}; {ACCEPT_ADVICE}") for text in texts)
 
 
 def _unsigned(path: str, old: Config, new: Config) -> Iterator[Problem]:

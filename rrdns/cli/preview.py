@@ -13,6 +13,7 @@ from rrdns.cli.preview_details import Detail, details
 from rrdns.config.changes import changes, needs_restart
 from rrdns.config.files.loader import LoadResult
 from rrdns.config.lists.claims import Lists, merged
+from rrdns.features.dnssec.cli_key_check import have_keys_changed
 from rrdns.features.domain_sources.cli import fetched_sources
 from rrdns.model.abridged import abridged
 from rrdns.model.domains import NO_DOMAINS, DomainMap
@@ -90,13 +91,14 @@ def preview(baseline: Baseline, loaded: LoadResult, fetched: Lists) -> Preview:
     if unfetched:
         gaps.append("removed domains, because a list that was not fetched may have them")
     if baseline.state is None:
-        return Preview(baseline.name, summary, found, [*gaps, *_shared(baseline.loaded, loaded)])
+        gaps += _of_checkouts(baseline.loaded, loaded)
+        return Preview(baseline.name, summary, found, gaps)
     summary += released(_overrides(baseline.state), old, new)
-    lag, waiting = _ask_server(baseline.loaded.config)
+    of_server, waiting = _ask_server(baseline.loaded.config)
     # The summary has those that change again, perhaps back to the running value.
     again = {f"server.{key}" for key in needs_restart(old.server, new.server)}
     waiting = [key for key in waiting if key not in again]
-    return Preview(baseline.name, summary, found, lag + gaps, waiting)
+    return Preview(baseline.name, summary, found, of_server + gaps, waiting)
 
 
 def _loses_its_key(old: Config, new: Config, domain: Name) -> bool:
@@ -113,32 +115,34 @@ def _unknown_lists(baseline: Baseline, new: Config, fetched: Lists) -> Iterator[
     """Name the lists that were not fetched, and those whose former content is unknown."""
     unfetched = [source.name for source, _ in fetched_sources(new) if source.name not in fetched]
     yield from (f"the list {name}, which was not fetched" for name in unfetched)
-    # Two checkouts get the same list from the same source, unless each has its own program.
-    same = {
-        source.digest
-        for source, origin in fetched_sources(new)
-        if not any(Path(file).is_relative_to(Path(new.path).parent) for file in origin.files)
-    }
     for source, _ in fetched_sources(baseline.loaded.config):
-        is_known = source.name in baseline.saved[0] if baseline.state else source.digest in same
-        if not is_known and source.name not in unfetched:
+        if source.name not in baseline.saved[0] and source.name not in unfetched:
             yield f"the former domains of the list {source.name}"
 
 
-def _shared(old: LoadResult, new: LoadResult) -> Iterator[str]:
-    """Name the files that both versions read. One path may be two files, with --installed-as."""
+def _of_checkouts(old: LoadResult, new: LoadResult) -> Iterator[str]:
+    """Name the files whose edits do not show. One path may be two files, with --installed-as."""
     had = {stamp for stamp in old.files.values() if stamp and not stamp.is_listing}
     if shared := sorted(path for path, stamp in new.files.items() if stamp in had):
         yield f"the files that both versions read: {abridged(shared, 10)}"
+    keys = Path(new.config.dnssec.keys or "")
+    if new.config.signed and keys.is_relative_to(Path(new.config.path).parent) and keys.exists():
+        yield f"the DNSSEC keys in {keys}"
 
 
 def _ask_server(saved: Config) -> tuple[list[str], list[str]]:
-    """Return a gap if the saved copy may lag behind a server, and the keys that await a restart."""
+    """Return what the saved copy may lack of a running server, and its `restart_needed`."""
     server = client.Server(saved.path, saved.server.control, saved.server.control_group)
     try:
         status = client.fetch_status(server)
     except ControlError as error:
         is_running = Path(server.socket).exists()
         return [f"any later reload, because {error}"] if is_running else [], []
-    lag = "the running server's files, which differ from that copy; saving them can take a while"
-    return [lag] if status["config"]["sha256"] != saved.sha256 else [], status["restart_needed"]
+    gaps = []
+    if status["config"]["sha256"] != saved.sha256:
+        gaps.append(
+            "the files that the server read last, which are not saved yet, held back or broken"
+        )
+    if saved.signed and have_keys_changed(saved, since=status["config"]["loaded"]):
+        gaps.append(f"the DNSSEC keys in {saved.dnssec.keys}, which changed after the last reload")
+    return gaps, status["restart_needed"]

@@ -191,12 +191,15 @@ def _of_hosted_zones(old: Config, new: Config) -> list[str]:
 
 
 def _of_sources(old: Config, new: Config) -> Iterator[str]:
-    """Compare the settings of the sources that stay, and their order: the first one wins."""
+    """Compare the settings of the sources, and their order: the first one wins."""
     had, has = _sources(old), _sources(new)
     former = {feed.name: feed.name for feed in new.intake.feeds} | former_names(old, new)
     kept = [name for name in has if former.get(name) in had]
     for name in kept:
         yield from (f"{name} {line}" for line in changed_settings(had[former[name]], has[name]))
+    yield from (
+        f"{name} profile: null -> {has[name]['profile']}" for name in has if name not in kept
+    )
     if kept != (before := sorted(kept, key=lambda name: [*had].index(former[name]))):
         yield f"order: {', '.join(before)} -> {', '.join(kept)}"
 

@@ -212,6 +212,21 @@ def test_a_comment_changes_nothing(running: Site) -> None:
     assert running.answers() == before
 
 
+def test_key_files_that_the_server_has_not_read_are_named(running: Site) -> None:
+    running.edit("    file:", "    dnssec: true\n    file:")
+    running.reload()
+    keys = running.state / "keys"
+
+    def is_named_after_an_edit() -> bool:
+        # File times are coarse, so the first edit may seem no later than the reload.
+        next(keys.glob("K*.key")).touch()
+        return f"the DNSSEC keys in {keys}" in "".join(running.preview()["not_compared"])
+
+    wait_until(is_named_after_an_edit, DEADLINE_SECONDS, "the edited key to be named")
+    running.reload()
+    assert running.preview()["changed"] is False
+
+
 def test_a_pending_restart_is_repeated(running: Site) -> None:
     running.edit("udp_workers: 1", "udp_workers: 2")
     diff = running.preview()
@@ -254,7 +269,7 @@ def test_a_revert_is_not_hidden_by_a_lagging_baseline(running, file, old, new):
         return diff["not_compared"]
 
     [gap] = wait_until(gaps, DEADLINE_SECONDS, "a preview with the older copy")
-    assert gap.startswith("the running server's files, which differ from that copy")
+    assert gap.startswith("the files that the server read last")
     assert running.run("reload")["changes"]
 
 

@@ -186,17 +186,26 @@ def test_a_list_is_compared_only_if_both_versions_are_known(rrdns, config_path):
     _add_source(config_path, "{command: {run: [echo, a.test]}}")
     older = _older(config_path)
     assert _diff(rrdns, older)["not_compared"] == ["the list echo, which was not fetched"]
-    assert _diff(rrdns, older, "--fetch")["changed"] is False
-    _edit(config_path, "a.test", "b.test")
+    # The same program may read other data in the older checkout.
     assert _diff(rrdns, older, "--fetch")["not_compared"] == ["the former domains of the list echo"]
 
 
-def test_each_checkout_has_its_own_list_program(rrdns: Rrdns, config_path: Path) -> None:
-    program = config_path.with_name("export.sh")
-    program.write_text("#!/bin/sh\necho a.test\n")
-    program.chmod(0o755)
-    _add_source(config_path, "{command: {run: [./export.sh]}}")
-    assert _diff(rrdns, _older(config_path), "--fetch")["changed"] is None
+def test_the_keys_in_a_checkout_are_not_compared(rrdns: Rrdns, config_path: Path) -> None:
+    _edit(config_path, "nodes:", "dnssec: {keys: keys}\nnodes:")
+    _edit(config_path, "    hosts:", "    dnssec: true\n    hosts:")
+    older, keys = _older(config_path), config_path.with_name("keys")
+    assert _diff(rrdns, older)["changed"] is False
+    keys.mkdir()
+    assert _diff(rrdns, older)["not_compared"] == [f"the DNSSEC keys in {keys}"]
+
+
+def test_renaming_the_profile_of_the_api_is_a_loss(rrdns: Rrdns, config_path: Path) -> None:
+    _add_source(config_path, "{profile: other, api: true}")
+    older = _older(config_path)
+    config_path.write_text(config_path.read_text().replace("other", "renamed"))
+    result = rrdns("check-config", "--strict", "--from", older)
+    assert result.exit_code == 1
+    assert "the profile other is gone, which the API's domains may still use" in result.stderr
 
 
 def test_accept_lets_the_repair_of_an_invalid_file_pass(rrdns: Rrdns, config_path: Path) -> None:
@@ -226,7 +235,12 @@ def test_a_new_source_excuses_only_lost_domains(rrdns: Rrdns, config_path: Path)
 
 @pytest.mark.parametrize(
     ("successor", "status"),
-    [("api: true", 1), ("command: {run: ['true']}", 1), ("command: {run: [echo, a.test]}", 0)],
+    [
+        ("api: true", 1),
+        ("catalog: c.test, primaries: [{address: 192.0.2.53}]", 1),
+        ("command: {run: ['true']}", 1),
+        ("command: {run: [echo, a.test]}", 0),
+    ],
 )
 def test_a_source_may_only_give_way_to_one_with_domains(rrdns, config_path, successor, status):
     _add_source(config_path, "{command: {run: ['false']}}")
@@ -349,3 +363,10 @@ async def test_a_copy_is_compared_with_the_saved_hosts(stage):
     arguments = ["check-config", "-c", str(copy), "--installed-as", str(stage.path)]
     result = await asyncio.to_thread(CliRunner().invoke, cli, arguments)
     assert "mx9.example.com would go from 4 IPv4 addresses to 0" in result.stderr
+
+
+def test_a_list_that_is_parked_under_a_new_name_shows_its_profile(rrdns, config_path):
+    _add_source(config_path, "{command: {run: [one]}}")
+    older = _older(config_path)
+    _edit(config_path, "{command: {run: [one]}}", "{profile: other, command: {run: [two]}}")
+    assert _changed(rrdns, older) == {"sources of domains": ["two profile: null -> other"]}

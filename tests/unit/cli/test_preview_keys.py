@@ -322,7 +322,8 @@ def _domains() -> Iterator[Example]:
     lines.append("~ profile: default -> parked in 1 of them (a.test)")
     hosted = {"domains.names": None, "domains.zone_files": "a/*.zone"}
     yield Example("domains.profile", "default", "parked", lines, given=hosted)
-    yield _named("domains.api", False, True, "sources of domains: added api")
+    added = ["sources of domains", "~ api profile: null -> default"]
+    yield Example("domains.api", False, True, added, "sources of domains: added api")
     yield from _source("api", {"api": True})
     yield from _source(
         "postgresql://db.example/mail",
@@ -359,10 +360,11 @@ def _domains() -> Iterator[Example]:
     yield from _given(
         {**TSIG_KEYS, "domains": [{"names": ["customer.test"]}, CATALOG]},
         _named("domains.primaries.key", "a", "b", "sources of domains: changed catalog.test"),
-        _named(
+        Example(
             "domains.catalog",
             "a.test",
             "b.test",
+            ["sources of domains", "~ b.test profile: null -> default"],
             "sources of domains: added b.test; removed a.test",
         ),
     )
