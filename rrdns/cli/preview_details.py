@@ -26,7 +26,7 @@ from rrdns.model.hosts import Host, Member
 from rrdns.model.names import Name, prefix_to_text, to_text
 from rrdns.model.rrtypes import MX, SOA, type_text
 from rrdns.model.settings import Config
-from rrdns.model.zone_map import origins, own_zones
+from rrdns.model.zone_map import origins, own_zones, packed_zones
 from rrdns.model.zones import Contents
 from rrdns.zonefile.rdata import rdata_text
 
@@ -173,8 +173,10 @@ def _of_checks(old: Config, new: Config) -> Iterator[Detail]:
 def _of_hosted_zones(old: Config, new: Config) -> list[str]:
     """Count the hosted zones that get another profile, other MX records or another serial."""
     had, zones = dict(origins(old.zones)), dict[str, list[Name]]()
+    packed = packed_zones(old.zones), packed_zones(new.zones)
     for apex, (profile, _) in origins(new.zones):
-        if apex not in had:
+        # Most zones do not change, and unpacking them is slow.
+        if apex not in had or (apex in packed[0] and packed[0][apex] == packed[1].get(apex)):
             continue
         before, after = old.zones[apex].contents, new.zones[apex].contents
         lines = changed_settings({"profile": had[apex][0]}, {"profile": profile})
