@@ -24,6 +24,7 @@ from rrdns.model.texts import escaped
 from rrdns.selection.overrides import released
 from rrdns.selection.select import Overrides
 from rrdns.service.cold_start import served_by_both, with_saved_zones
+from rrdns.store.accepted import AcceptedFile
 from rrdns.store.overrides import OverrideFile
 
 _HEADINGS = {
@@ -94,7 +95,7 @@ def preview(baseline: Baseline, loaded: LoadResult, fetched: Lists) -> Preview:
         gaps += _of_checkouts(baseline.loaded, loaded)
         return Preview(baseline.name, summary, found, gaps)
     summary += released(_overrides(baseline.state), old, new)
-    of_server, waiting = _ask_server(baseline.loaded.config)
+    of_server, waiting = _of_server(baseline.loaded.config, baseline.state)
     # The summary has those that change again, perhaps back to the running value.
     again = {f"server.{key}" for key in needs_restart(old.server, new.server)}
     waiting = [key for key in waiting if key not in again]
@@ -125,24 +126,28 @@ def _of_checkouts(old: LoadResult, new: LoadResult) -> Iterator[str]:
     had = {stamp for stamp in old.files.values() if stamp and not stamp.is_listing}
     if shared := sorted(path for path, stamp in new.files.items() if stamp in had):
         yield f"the files that both versions read: {abridged(shared, 10)}"
-    keys = Path(new.config.dnssec.keys or "")
-    if new.config.signed and keys.is_relative_to(Path(new.config.path).parent) and keys.exists():
-        yield f"the DNSSEC keys in {keys}"
+    keys, here = Path(new.config.dnssec.keys or ""), Path(new.config.path).parent
+    if new.config.signed and keys.is_relative_to(here):
+        older = Path(old.config.path).parent / keys.relative_to(here)
+        if keys.exists() or older.exists():
+            yield f"the DNSSEC keys in {keys}"
 
 
-def _ask_server(saved: Config) -> tuple[list[str], list[str]]:
-    """Return what the saved copy may lack of a running server, and its `restart_needed`."""
+def _of_server(saved: Config, state: str) -> tuple[list[str], list[str]]:
+    """Return what the saved copy may lack of the server's state, and its `restart_needed`."""
     server = client.Server(saved.path, saved.server.control, saved.server.control_group)
+    gaps, waiting, loaded_at = [], [], AcceptedFile(Path(state)).path.stat().st_mtime
     try:
         status = client.fetch_status(server)
     except ControlError as error:
-        is_running = Path(server.socket).exists()
-        return [f"any later reload, because {error}"] if is_running else [], []
-    gaps = []
-    if status["config"]["sha256"] != saved.sha256:
-        gaps.append(
-            "the files that the server read last, which are not saved yet, held back or broken"
-        )
-    if saved.signed and have_keys_changed(saved, since=status["config"]["loaded"]):
+        if Path(server.socket).exists():
+            gaps.append(f"any later reload, because {error}")
+    else:
+        waiting, loaded_at = status["restart_needed"], status["config"]["loaded"]
+        if status["config"]["sha256"] != saved.sha256:
+            gaps.append(
+                "the files that the server read last, which are not saved yet, held back or broken"
+            )
+    if saved.signed and have_keys_changed(saved, since=loaded_at):
         gaps.append(f"the DNSSEC keys in {saved.dnssec.keys}, which changed after the last reload")
-    return gaps, status["restart_needed"]
+    return gaps, waiting

@@ -212,19 +212,21 @@ def test_a_comment_changes_nothing(running: Site) -> None:
     assert running.answers() == before
 
 
-def test_key_files_that_the_server_has_not_read_are_named(running: Site) -> None:
-    running.edit("    file:", "    dnssec: true\n    file:")
-    running.reload()
-    keys = running.state / "keys"
+def test_key_files_that_the_server_has_not_read_are_named(site: Site) -> None:
+    keys = site.state / "keys"
 
     def is_named_after_an_edit() -> bool:
         # File times are coarse, so the first edit may seem no later than the reload.
         next(keys.glob("K*.key")).touch()
-        return f"the DNSSEC keys in {keys}" in "".join(running.preview()["not_compared"])
+        return f"the DNSSEC keys in {keys}" in "".join(site.preview()["not_compared"])
 
-    wait_until(is_named_after_an_edit, DEADLINE_SECONDS, "the edited key to be named")
-    running.reload()
-    assert running.preview()["changed"] is False
+    site.edit("    file:", "    dnssec: true\n    file:")
+    with serving(site.path):
+        site.wait_until_saved()
+        wait_until(is_named_after_an_edit, DEADLINE_SECONDS, "the edited key to be named")
+        site.reload()
+        assert site.preview()["changed"] is False
+    assert is_named_after_an_edit()
 
 
 def test_a_pending_restart_is_repeated(running: Site) -> None:

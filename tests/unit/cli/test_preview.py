@@ -197,6 +197,8 @@ def test_the_keys_in_a_checkout_are_not_compared(rrdns: Rrdns, config_path: Path
     assert _diff(rrdns, older)["changed"] is False
     keys.mkdir()
     assert _diff(rrdns, older)["not_compared"] == [f"the DNSSEC keys in {keys}"]
+    keys.rename(Path(older).with_name("keys"))
+    assert _diff(rrdns, older)["not_compared"] == [f"the DNSSEC keys in {keys}"]
 
 
 def test_renaming_the_profile_of_the_api_is_a_loss(rrdns: Rrdns, config_path: Path) -> None:
