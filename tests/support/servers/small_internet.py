@@ -163,7 +163,9 @@ class SmallInternet:
         page = self._metrics()
         names = ("rrdns_dns_dropped_total", "rrdns_rate_limited_total")
         assert all(f"# TYPE {name} " in page for name in names)
-        return [str(each) for name in names for each in samples_of(name, page) if each.value]
+        counted = [each for name in names for each in samples_of(name, page) if each.value]
+        # Unbound keeps TCP connections open for later queries. Closing an idle one loses none.
+        return [str(each) for each in counted if each.labels.get("reason") != "tcp_idle"]
 
     def _metrics(self) -> str:
         with socket.socket(socket.AF_UNIX) as control:
