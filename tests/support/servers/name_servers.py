@@ -15,6 +15,8 @@ from functools import partial
 from itertools import chain, product
 from pathlib import Path
 
+from rrdns.features.dnssec.signer import Windows
+from rrdns.model.names import from_text
 from support.machines.clock import Clock
 from support.machines.hosts import Host, install_programs
 from support.machines.processes import Background
@@ -29,6 +31,7 @@ from support.waiting import DEADLINE_SECONDS, wait_until
 HOUR, DAY = 3600, 86400
 # The clock jumps by less than the seven days for which signatures and a secondary's zones last.
 LONGEST_JUMP_SECONDS = 6 * DAY + 12 * HOUR
+_WINDOWS = Windows(validity_seconds=14 * DAY, refresh_seconds=7 * DAY)
 DS_TTL_SECONDS = DAY
 ADDRESSES = {
     "ns1": "198.51.100.1",
@@ -228,20 +231,28 @@ class NameServers:
         except BadAnswerError:
             return 0
 
-    def unrenewed(self, source: Host) -> list[tuple[str, str]]:
-        """Return each secondary and customer's domain whose signatures are older than a host's."""
+    def settle_renewals(self) -> None:
+        """Wait until the secondaries have each customer's last renewal, and none is due soon."""
 
-        def inception(server: str, zone: str) -> int:
-            _, signatures = signed_answer(self._client.ask(ADDRESSES[server], zone, "MX"))
-            return max(each.inception for each in signatures)
+        def renewals(ahead_seconds: int = 0) -> dict[str, int]:
+            at = int(self.clock.now()) + ahead_seconds
+            return {zone: _WINDOWS.start(from_text(f"{zone}."), at) for zone in self.customers}
+
+        # This wait and the next can each advance the clock by an hour.
+        while renewals(3 * HOUR) != renewals():
+            self.clock.put_forward(HOUR)
+        renewed_at = renewals()
 
         def is_renewed(server: str, zone: str) -> bool:
+            # A server that was outdated a moment ago has the same signatures, but a lower serial.
             try:
-                return inception(server, zone) >= inception(source.name, zone)
+                (soa,), _ = signed_answer(self._client.ask(ADDRESSES[server], zone, "SOA"))
             except BadAnswerError:
                 return False
+            return soa.serial >= renewed_at[zone]
 
-        return [each for each in product(SECONDARIES, self.customers) if not is_renewed(*each)]
+        places = list(product(SECONDARIES, self.customers))
+        self.wait_for(lambda: [each for each in places if not is_renewed(*each)], "the renewals")
 
     def faults(self, server: str) -> Iterator[str]:
         """Describe a server's answers that are stale, or would not validate until the next jump."""
