@@ -45,6 +45,7 @@ def test_the_status_of_a_cluster_is_the_designs_json() -> None:
             "tested",
             "refused_samples",
             "accepted_before",
+            "accepted_null_sender",
             "spellings_paused_until",
             "warnings",
         ):
