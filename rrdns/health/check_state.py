@@ -12,7 +12,6 @@ from typing import Final, NamedTuple
 from rrdns.health.slowdown import Slowdown, next_slowdown, slowed_seconds
 from rrdns.model.targets import (
     TRANSACTION_PHASES,
-    Caution,
     Check,
     CheckKind,
     ProbeResult,
@@ -192,8 +191,7 @@ def _disproves(result: ProbeResult, failure: ProbeResult) -> bool:
     if result.reason is Reason.RATE_LIMITED:
         return failure.phase == "connect"
     phases = TRANSACTION_PHASES
-    is_slow = result.warning is not None and result.warning.caution is Caution.SLOW
-    if result.phase not in phases or is_slow or _is_unfiltered(failure):
+    if result.phase not in phases or result.is_slow or _is_unfiltered(failure):
         return False
     is_short = failure.phase in phases[phases.index(result.phase) + 1 :]
     return not (failure.is_rejection and is_short and (result.code or 0) < 500)

@@ -131,7 +131,14 @@ def _of_failed(entry: NodeEntry, kind: str) -> Cause:
     if last["result"] == Reason.OK and not last["cannot_tell"]:
         return Cause(f"recovering: the last check passed {past}")
     present = result_cause(last, _own_warning(entry, last))
-    return Cause(f"now: {present.text} {past}", Past.DOUBT if last["cannot_tell"] else present.past)
+    basis = Past.DOUBT if _is_stuck(entry, last) else present.past
+    return Cause(f"now: {present.text} {past}", basis)
+
+
+def _is_stuck(entry: NodeEntry, last: ResultEntry) -> bool:
+    """Return whether a check cannot tell, and will not get more time at its next run either."""
+    is_slow = last["check"] == CheckKind.TRANSACTION and has_warning(entry, Caution.SLOW)
+    return last["cannot_tell"] and not is_slow
 
 
 def _obstacles(entry: NodeEntry) -> list[ResultEntry]:
@@ -151,5 +158,5 @@ def _of_pending(entry: NodeEntry) -> Cause:
     text = ": ".join(filter(None, (f"waiting to pass {checks}", "; ".join(replies))))
     # A check that has not run since the drain may pass at any moment, and one that fails will take
     # the node down. A reset is the remedy for neither.
-    is_stuck = any(each["cannot_tell"] and each["check"] in entry["owed"] for each in obstacles)
+    is_stuck = any(_is_stuck(entry, each) and each["check"] in entry["owed"] for each in obstacles)
     return Cause(text, Past.DOUBT if is_stuck else None)
