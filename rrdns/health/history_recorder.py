@@ -231,7 +231,7 @@ def _problems(selection: Selection) -> Iterator[_Problem]:
             )
         else:
             subject, reason = Subject(EventKind.DEGRADED, None, host, family), "no healthy address"
-        yield _Problem(subject, reason)
+        yield _Problem(subject, selection.drain_reason or reason)
 
 
 def _address_problem(choice: Choice) -> _Problem:

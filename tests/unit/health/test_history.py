@@ -100,6 +100,20 @@ def test_hosts_that_fail_open_or_use_their_fallback():
     ]
 
 
+@pytest.mark.parametrize(
+    ("healths", "drained", "reason"),
+    [
+        ((DOWN, DOWN, DOWN), "", "too few healthy addresses"),
+        ((UP, UP, UP), "123", "too many addresses are drained"),
+        ((DOWN, UP, UP), "23", "too many addresses are drained or down"),
+    ],
+)
+def test_failing_open_blames_health_only_without_drains(healths, drained, reason):
+    overrides = {(f"node{n}", None): Override(Verdict.DOWN, 0, None, "") for n in drained}
+    recorded = recorder((1, snapshot(*healths, overrides=overrides)))
+    assert {each.reason for each in recorded.history().events if each.subject.host} == {reason}
+
+
 def test_a_removed_node_keeps_its_events_and_a_new_one_has_no_past():
     smaller = make_view(host("mx1.example.com.", *MEMBERS[1:])).config
     recorded = recorder((0, snapshot(DOWN)), (60, snapshot(config=smaller)), (7080, snapshot()))
