@@ -16,9 +16,12 @@ from tools.fences import ROOT, fences
 
 MANUAL = ROOT / "docs/filter-nodes.md"
 CUSTOMER_DOMAIN = "customer.test"
+# The nodes treat the operator's own domain like a customer's, and have no settings for it.
+OPERATOR_DOMAIN = "operator.test"
+REAL_RECIPIENT = f"support@{OPERATOR_DOMAIN}"
 # The manual exempts one address of this network. Here each DNS server has its own.
 NAME_SERVERS = "198.51.100.0/24"
-RRDNS_SOURCES = ("198.51.100.1", "198.51.100.2", "198.51.100.3")
+RRDNS_SOURCES = ("198.51.100.1", "198.51.100.2", "198.51.100.3", "198.51.100.4")
 # The benchmark's spam and virus are not GTUBE and EICAR, so that the test of a node is
 # independent of the samples that rrdns sends.
 SPAM_PHRASE = "unclaimed lottery winnings"
@@ -120,7 +123,7 @@ def postfix(directory: Path, listeners: str, settings: Mapping[str, str]) -> lis
         "transport_maps": "$rrdns_discard",
         "smtpd_client_event_limit_exceptions": "cidr:$config_directory/rrdns.cidr $mynetworks",
         "postscreen_access_list": "cidr:$config_directory/rrdns.cidr permit_mynetworks",
-        "relay_domains": f"{CUSTOMER_DOMAIN} check.example.com",
+        "relay_domains": f"{CUSTOMER_DOMAIN} {OPERATOR_DOMAIN} check.example.com",
         **settings,
     }
     main_cf = "".join(f"{key} = {value}\n" for key, value in main.items())

@@ -12,7 +12,8 @@ from bench.measure.cores import all_cpus, pinned
 from bench.servers.world import installed
 from tools.fences import ROOT
 
-_TIMEOUT_SECONDS = 450.0
+# For starting the programs, and for the first test mail.
+_MARGIN_SECONDS = 420.0
 
 
 def lacking() -> str | None:
@@ -25,6 +26,7 @@ def lacking() -> str | None:
 
 def measure(plan: Plan) -> Run:
     """Return the result of each setup; raises RuntimeError if the run fails."""
+    timeout_seconds = _MARGIN_SECONDS + plan.warm_up_seconds + plan.watch_seconds
     with tempfile.TemporaryDirectory(prefix="rrdns-filters-") as directory:
         # The kernel kills all daemons when the first process of the PID namespace exits.
         command = [
@@ -33,7 +35,7 @@ def measure(plan: Plan) -> Run:
             *(sys.executable, "-m", "bench.filters.inside", directory, json.dumps(asdict(plan))),
         ]
         done = subprocess.run(
-            command, capture_output=True, text=True, cwd=ROOT, timeout=_TIMEOUT_SECONDS, check=False
+            command, capture_output=True, text=True, cwd=ROOT, timeout=timeout_seconds, check=False
         )
     if done.returncode != 0:
         raise RuntimeError(f"the comparison failed: {done.stderr[-4000:]}")

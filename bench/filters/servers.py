@@ -9,7 +9,7 @@ from typing import Any
 import yaml
 
 from bench.failover.contestants import rrdns_command, write_gdnsd, write_powerdns
-from bench.filters.programs import RRDNS_SOURCES, from_manual
+from bench.filters.programs import REAL_RECIPIENT, RRDNS_SOURCES, from_manual
 from bench.filters.site import AGENT_MAX_AGE_SECONDS, Node
 from bench.servers.rrdns import executable
 from bench.servers.world import installed
@@ -35,9 +35,19 @@ class Server:
 
 
 def _write_rrdns(
-    program: str, directory: Path, port: int, zone: Zone, *, source: str, samples: bool, agent: bool
+    program: str,
+    directory: Path,
+    port: int,
+    zone: Zone,
+    *,
+    source: str,
+    recipient: str | None = None,
+    samples: bool = False,
+    agent: bool = False,
 ) -> list[str]:
     health: dict[str, Any] = {"source": {"ipv4": source}}
+    if recipient is not None:
+        health["transaction"] = {"recipient": recipient}
     if samples:
         health |= yaml.safe_load(from_manual("/etc/rrdns/rrdns.yaml"))["health"]
     if agent:
@@ -85,21 +95,24 @@ SERVERS = (
         "rrdns",
         "default: EHLO every 3 s, a transaction without a message every 30 s",
         source=RRDNS_SOURCES[0],
-        samples=False,
-        agent=False,
+    ),
+    _rrdns(
+        "rrdns + recipient",
+        "the same, with a real recipient instead of `postmaster`",
+        source=RRDNS_SOURCES[1],
+        recipient=REAL_RECIPIENT,
     ),
     _rrdns(
         "rrdns + samples",
-        "also a test recipient, GTUBE, EICAR and the control message",
-        source=RRDNS_SOURCES[1],
+        "the recipe: a test sender and recipient, GTUBE, EICAR and the control message",
+        source=RRDNS_SOURCES[2],
         samples=True,
-        agent=False,
     ),
     _rrdns(
         "rrdns + samples + agent",
         f"also `rrdns-agent` on each node, with `--max-age {AGENT_MAX_AGE_SECONDS}` (default 900),"
         " and `--check check_clamd` behind an after-queue filter",
-        source=RRDNS_SOURCES[2],
+        source=RRDNS_SOURCES[3],
         samples=True,
         agent=True,
     ),

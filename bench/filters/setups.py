@@ -10,14 +10,20 @@ from dataclasses import dataclass
 from functools import partial
 
 from bench.filters.mail import RECIPIENT, send_clean, warm_up
-from bench.filters.programs import NAME_SERVERS, RRDNS_SOURCES, check_clamd, postmap
+from bench.filters.programs import (
+    NAME_SERVERS,
+    REAL_RECIPIENT,
+    RRDNS_SOURCES,
+    check_clamd,
+    postmap,
+)
 from bench.filters.resolver import BLOCK_LIST, Fault
 from bench.filters.site import CUSTOMER_SERVER, Daemon, Node, Site, drop_packets
 
 Built = tuple[Node, Callable[[], object]]
 Build = Callable[[Site], Built]
 
-_PROBE_RECIPIENT = "probe@check.example.com"
+_CHECKED_RECIPIENTS = (REAL_RECIPIENT, "probe@check.example.com")
 _USES_BLOCK_LIST = {"smtpd_client_restrictions": f"reject_rbl_client {BLOCK_LIST}"}
 _FAILS_OPEN = {"milter_default_action": "accept"}
 _NO_LIMIT_EXEMPTION = {"smtpd_client_event_limit_exceptions": "$mynetworks"}
@@ -62,10 +68,10 @@ def _resolver(fault: Fault, **settings: str) -> Build:
 def _block_list_lists_all(site: Site) -> Built:
     """Each smtpd process caches the list's answers until it exits, after 100 connections.
 
-    On a node with two name servers, nearly every process has looked up both. Here, five servers
-    open about three times as many connections, which would replace the processes that much sooner.
+    On a node with two name servers, nearly every process has looked up both. Here, six servers
+    open about four times as many connections, which would replace the processes that much sooner.
     """
-    node, fail = _resolver(Fault.ALL_LISTED, max_use="300", **_USES_BLOCK_LIST)(site)
+    node, fail = _resolver(Fault.ALL_LISTED, max_use="400", **_USES_BLOCK_LIST)(site)
 
     def event() -> None:
         for source in RRDNS_SOURCES:
@@ -89,7 +95,7 @@ def _recipient_table(*remaining: str, deleted: bool = False) -> Build:
     def build(site: Site) -> Built:
         node = site.node(relay_recipient_maps="hash:$config_directory/recipients")
         table = node.postfix.directory / "etc/recipients"
-        postmap(table, (RECIPIENT, _PROBE_RECIPIENT))
+        postmap(table, (RECIPIENT, *_CHECKED_RECIPIENTS))
 
         def event() -> None:
             if deleted:
@@ -253,7 +259,7 @@ _BROKEN: Mapping[str, tuple[str, Build]] = {
     "table-empty": ("The recipient table is empty", _recipient_table()),
     "table-partial": (
         "The recipient table has lost one customer",
-        _recipient_table(_PROBE_RECIPIENT),
+        _recipient_table(*_CHECKED_RECIPIENTS),
     ),
     "resolver-fails": ("The resolver answers SERVFAIL", _resolver(Fault.SERVFAIL)),
     "resolver-silent": ("The resolver does not respond", _resolver(Fault.SILENT)),

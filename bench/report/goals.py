@@ -93,6 +93,11 @@ def _removed(server: str, count: int) -> Goal:
     return Goal(label, f"filters.broken/{server}", count, digits=0, at_least=True, is_floor=True)
 
 
+def _wrongly_removed(server: str, count: int) -> Goal:
+    label = f"working nodes removed by {server}"
+    return Goal(label, f"filters.working/{server}", count, digits=0, is_floor=True)
+
+
 def _failover(rival: str) -> Goal:
     return Goal(f"removal of a dead or silent node, ratio to {rival}", f"failover.{rival}", 1.0)
 
@@ -100,10 +105,15 @@ def _failover(rival: str) -> Goal:
 # Each goal is a ratio or a count from one run, or an amount of memory. A limit in seconds would
 # hold only for one processor, unless the check intervals determine it.
 GOALS: Sequence[Goal] = (
-    _removed("rrdns", 12),
+    _removed("rrdns", 15),
+    _removed("rrdns + recipient", 18),
     _removed("rrdns + samples", 27),
     _removed("rrdns + samples + agent", 31),
-    Goal("working nodes that any rrdns removed", "filters.wrongly", 1, digits=0, is_floor=True),
+    _wrongly_removed("rrdns", 1),
+    # It also removes the node that rejects the null sender, as the guide warns.
+    _wrongly_removed("rrdns + recipient", 2),
+    _wrongly_removed("rrdns + samples", 1),
+    _wrongly_removed("rrdns + samples + agent", 1),
     Goal("setups that could not be counted", "filters.excluded", 0, digits=0),
     *map(_failover, ("gdnsd", "gdnsd, 2 s", "PowerDNS", "PowerDNS, 1 s")),
     Goal("kinds of failure that rrdns missed", "failover.missed", 0, digits=0),

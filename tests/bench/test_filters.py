@@ -1,5 +1,6 @@
 """The scenario `filters`: its counting rules, its tables, and a short run with real nodes."""
 
+import re
 from dataclasses import replace
 
 import pytest
@@ -7,11 +8,13 @@ from support.machines.programs import require_namespaces, require_program
 
 from bench.filters.inside import exclusion
 from bench.filters.mail import Outcome
-from bench.filters.results import QUICK, Plan, Presence, Result, Run
+from bench.filters.results import LONGEST_DEADLINE_SECONDS, QUICK, Plan, Presence, Result, Run
 from bench.filters.run import measure
 from bench.filters.servers import SERVERS
 from bench.filters.setups import SETUPS
 from bench.filters.tables import section
+from bench.report.goals import GOALS, Verdict, outcomes
+from tools.fences import ROOT
 
 WORKS = Outcome(True, "delivered and filtered")
 FAILS = Outcome(False, "deferred (451)")
@@ -80,11 +83,37 @@ def test_the_tables_count_by_server_and_list_the_excluded_setups():
         "- The queue's disk is full: the node should be broken.",
         "- After-queue amavis: amavisd is not installed.",
     ]
-    assert (tables.figures["excluded"], tables.figures["wrongly"]) == (2, 1)
+    assert tables.figures["excluded"] == 2
     assert [(row.label, row.cells) for row in tables.headlines] == [
         ("Broken filter nodes removed from DNS, of 1", {"rrdns": "1 / 1", "gdnsd": "0"}),
         ("Working filter nodes wrongly removed, of 1", {"rrdns": "0 / 1", "gdnsd": "0"}),
     ]
+
+
+def test_the_watch_covers_the_longest_deadline_of_the_manual_and_the_report_says_so():
+    page = (ROOT / "docs/health.md").read_text()
+    tables = "".join(re.findall(r"\| DNS changes within \|\n((?:\|.*\n)+)", page))
+    deadlines = re.findall(r"([\d.]+) (s|min)[^|\n]*\|$", tables, re.MULTILINE)
+    longest = max(float(number) * (60 if unit == "min" else 1) for number, unit in deadlines)
+    plan = Plan()
+    assert longest == LONGEST_DEADLINE_SECONDS < plan.latest_removal_seconds
+    text = " ".join(section(Run({}), plan).lines)
+    assert f"watched for {plan.watch_seconds:g} s" in text
+    assert f"manual is {longest:g} s" in text
+
+
+def test_each_rrdns_has_a_floor_for_broken_and_for_working_nodes():
+    names = [server.name for server in SERVERS if server.name.startswith("rrdns")]
+    floors = {goal.figure for goal in GOALS if goal.is_floor}
+    assert floors == {f"filters.{kind}/{name}" for kind in ("broken", "working") for name in names}
+
+
+def test_the_default_check_may_not_remove_as_many_working_nodes_as_the_real_recipient():
+    servers = dict.fromkeys(("rrdns", "rrdns + recipient"), Presence(True, 3.2))
+    results = dict.fromkeys(("slower-greeting", "no-null-sender"), Result(WORKS.text, servers))
+    judged = {one.goal.figure: one.verdict for one in outcomes([section(Run(results), Plan())])}
+    assert judged["filters.working/rrdns"] is Verdict.MISSED
+    assert judged["filters.working/rrdns + recipient"] is Verdict.FLOOR_HELD
 
 
 def test_a_run_on_an_overloaded_machine_says_so():
@@ -97,7 +126,7 @@ def test_a_short_run_with_real_nodes(tmp_path):
     for program in ("postfix", "rspamd", "gdnsd", "pdns_server", "nft", "unshare"):
         require_program(program)
     require_namespaces()
-    setups = (*QUICK.setups, "dnsbl-lists-all")
+    setups = (*QUICK.setups, "table-empty", "dnsbl-lists-all")
     results = measure(replace(QUICK, setups=setups, log_directory=str(tmp_path))).results
     # A reload would empty the caches that hide a failure from the checks.
     logs = {name: (tmp_path / f"postfix-{name}.log").read_text() for name in setups}
@@ -109,6 +138,7 @@ def test_a_short_run_with_real_nodes(tmp_path):
         "rspamd-dead-421": ("deferred (421)", None),
         "rspamd-dead-open": ("spam is delivered", None),
         "rspamd": ("delivered and filtered", None),
+        "table-empty": ("rejected (550)", None),
         "dnsbl-lists-all": ("rejected (554)", None),
     }
     # Whether rrdns sees this failure depends on which smtpd process gets its check.
@@ -117,11 +147,13 @@ def test_a_short_run_with_real_nodes(tmp_path):
         name: [server for server, seen in result.servers.items() if seen.absent_since is not None]
         for name, result in results.items()
     }
+    with_samples = ["rrdns + samples", "rrdns + samples + agent"]
     assert removed_by == {
         "postfix-dead": [server.name for server in SERVERS],
         "table-partial": [],
-        "rspamd-dead": ["rrdns", "rrdns + samples", "rrdns + samples + agent"],
-        "rspamd-dead-421": ["rrdns", "rrdns + samples", "rrdns + samples + agent"],
-        "rspamd-dead-open": ["rrdns + samples", "rrdns + samples + agent"],
+        "table-empty": ["rrdns + recipient", *with_samples],
+        "rspamd-dead": ["rrdns", "rrdns + recipient", *with_samples],
+        "rspamd-dead-421": ["rrdns", "rrdns + recipient", *with_samples],
+        "rspamd-dead-open": with_samples,
         "rspamd": [],
     }

@@ -106,7 +106,7 @@ def test_the_report_opens_with_the_summary_and_lists_each_goal_under_its_verdict
 
 
 def test_a_floor_is_never_a_goal_met_but_can_be_missed() -> None:
-    figures = {"broken/rrdns": 36, "wrongly": 0, "broken/rrdns + samples": 0}
+    figures = {"broken/rrdns": 36, "working/rrdns": 0, "broken/rrdns + samples": 0}
     parts = _parts(_report(replace(FILTERS, figures=figures)))
     assert "Goals: 0 met, 0 within the spread, 1 missed." in parts["Conditions"]
     assert parts["Floors against regressions"].count("[Filters]") == 2
