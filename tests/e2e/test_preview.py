@@ -62,13 +62,13 @@ SERVER3 = "  server3: {primary: 192.0.2.31, secondary: 192.0.2.32}\n"
 
 
 class Edit(NamedTuple):
-    """A replacement in a file. `counted` has the customers that the preview names, as examples."""
+    """A replacement in a file. `named` has the customers that the summary names."""
 
     what: str
     old: str
     new: str
     file: str = "rrdns.yaml"
-    counted: tuple[str, ...] = ()
+    named: tuple[str, ...] = ()
 
 
 EDITS = [
@@ -88,7 +88,7 @@ EDITS = [
     Edit("a removed host", "      mx2: {role: secondary, ttl: 30}\n", ""),
     Edit("a new customer", "b.test\n", "b.test\nc.test\n", "domains.txt", ("c.test.",)),
     Edit("a removed customer", "a.test\n", "", "domains.txt", ("a.test.",)),
-    Edit("a parked zone", "profile: hosted", "profile: parked", counted=("shop.test.",)),
+    Edit("a parked zone", "profile: hosted", "profile: parked", named=("shop.test.",)),
 ]
 
 
@@ -171,7 +171,11 @@ def _announced(
                     re.sub(r"@|DOMAIN\.", domain, line) for domain in customers for line in lines
                 }
             else:
-                records |= {line.partition(" ; ")[0] for line in lines}
+                records |= {
+                    line.replace("HOST.", f"{each}.").partition(" ; ")[0]
+                    for each in detail["names"] or [name]
+                    for line in lines
+                }
         for line in detail["changed"]:
             if kind == "host" and (ttl := re.fullmatch(r"ttl: (\d+) -> (\d+)", line)):
                 addresses = [record.split(maxsplit=2)[2] for record in _owned_by((name,), before)]
@@ -191,14 +195,36 @@ def test_the_preview_shows_exactly_the_answers_that_a_reload_changes(running: Si
         assert diff["changes"] == running.reload()["changes"], edit.what
         after = running.answers()
         assert after != before, edit.what
-        counted = _owned_by(edit.counted, before ^ after)
         customers = running.path.with_name("domains.txt").read_text().split()
         removed, added = _announced(diff, before, [f"{name}." for name in customers])
-        assert removed == before - after - counted, edit.what
-        assert added == after - before - counted, edit.what
+        assert removed == before - after, edit.what
+        assert added == after - before, edit.what
         named = [name for name in CUSTOMERS if name.removesuffix(".") in " ".join(diff["changes"])]
-        assert tuple(named) == edit.counted, edit.what
+        assert tuple(named) == edit.named, edit.what
         before = after
+
+
+def test_a_listed_domain_that_becomes_hosted_is_not_called_removed(running: Site) -> None:
+    running.edit("a.test\n", "", "domains.txt")
+    (running.path.parent / "zones/a.test.zone").write_text(FILES["zones/shop.test.zone"])
+    assert running.preview()["changes"] == running.reload()["changes"] == ["zones: added a.test."]
+
+
+def test_a_fetched_list_that_turns_unsigned_is_one_loss(site: Site) -> None:
+    site.edit("  hosted: {", "  hosted: {dnssec: true, ")
+    _add_source(site, "profile: hosted, command: {run: [echo, d.test]}")
+    with serving(site.path):
+        wait_until((site.state / "accepted.zip").exists, DEADLINE_SECONDS, "the saved copy")
+        wait_until(
+            lambda: site.run("check-config", "--diff", "--fetch")["diff"]["changed"] is False,
+            DEADLINE_SECONDS,
+            "the saved list",
+        )
+        site.edit("hosted, command", "default, command")
+        for options, named in ([], "the domains of echo"), (["--fetch"], "d.test"):
+            problems = site.run("check-config", "--diff", *options)["problems"]
+            [text] = (each["message"] for each in problems if "signed" in each["message"])
+            assert text.startswith(f"{named} would no longer be signed")
 
 
 def test_a_comment_changes_nothing(running: Site) -> None:

@@ -208,3 +208,9 @@ def test_a_new_peer_secret_is_named_by_its_key(tmp_path: Path) -> None:
     assert changes(before, with_section(before, PEERS, PeerSettings(secret=b"new"))) == [
         "peers: secret_file changed"
     ]
+
+
+def test_a_listed_domain_that_becomes_a_zone_is_not_removed(tmp_path: Path) -> None:
+    zone = "  c.test: {nameservers: {ns.example.org: []}}\nprofiles:\n"
+    after = load_text(tmp_path, BASE.replace(", c.test]", "]").replace("profiles:\n", zone))
+    assert changes(load_text(tmp_path, BASE), after) == ["zones: added c.test."]
