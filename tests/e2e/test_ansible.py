@@ -146,6 +146,12 @@ def test_a_cut_template_is_not_installed(server: Server) -> None:
         assert (server.file.read_text(), server.nodes()) == (installed, 12)
 
 
+def test_check_mode_does_not_validate(server: Server) -> None:
+    checked = server.play(FOUR_NODES, "--check")
+    assert (checked.changed, checked.failed) == ([INSTALL_TASK], []), checked.output
+    assert server.nodes() == 12
+
+
 def test_an_intended_removal_of_nodes_needs_accept_once(server: Server) -> None:
     applied = server.play(FOUR_NODES, *ACCEPT)
     assert (applied.changed, applied.failed) == ([INSTALL_TASK, RELOAD_TASK], []), applied.output
