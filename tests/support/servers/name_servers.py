@@ -15,7 +15,6 @@ from functools import partial
 from itertools import chain, product
 from pathlib import Path
 
-from rrdns.features.dnssec.signer import Windows
 from rrdns.model.names import from_text
 from support.machines.clock import Clock
 from support.machines.hosts import Host, install_programs
@@ -27,11 +26,11 @@ from support.servers.control import Control
 from support.servers.forking import REPLACEMENTS, RRDNS, TIME_LIMITS, with_constants
 from support.servers.validation import BadAnswerError, Client, signed_answer, validate
 from support.waiting import DEADLINE_SECONDS, wait_until
+from support.worlds.signing import WINDOWS
 
 HOUR, DAY = 3600, 86400
 # The clock jumps by less than the seven days for which signatures and a secondary's zones last.
 LONGEST_JUMP_SECONDS = 6 * DAY + 12 * HOUR
-_WINDOWS = Windows(validity_seconds=14 * DAY, refresh_seconds=7 * DAY)
 DS_TTL_SECONDS = DAY
 ADDRESSES = {
     "ns1": "198.51.100.1",
@@ -236,7 +235,7 @@ class NameServers:
 
         def renewals(ahead_seconds: int = 0) -> dict[str, int]:
             at = int(self.clock.now()) + ahead_seconds
-            return {zone: _WINDOWS.start(from_text(f"{zone}."), at) for zone in self.customers}
+            return {zone: WINDOWS.start(from_text(f"{zone}."), at) for zone in self.customers}
 
         # This wait and the next can each advance the clock by an hour.
         while renewals(3 * HOUR) != renewals():

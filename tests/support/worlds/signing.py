@@ -15,7 +15,7 @@ from rrdns.model.snapshot import Snapshot
 
 NOW = 1_800_000_000
 DAY = 86400
-WINDOWS = Windows(14 * DAY, 7 * DAY)
+WINDOWS = Windows(validity_seconds=14 * DAY, refresh_seconds=7 * DAY)
 USED = Timing(created=1, publish=1, activate=1)
 
 
