@@ -96,6 +96,25 @@ def test_an_upgrade_reports_that_it_cannot_restart_a_masked_service(root):
     assert warning.startswith("rrdns: rrdns.service is masked, so the old version is still running")
 
 
+@pytest.mark.parametrize(("reload_status", "printed"), [(0, "restart rrdns\n"), (1, "")])
+def test_the_remedy_for_a_rejected_configuration_restarts_only_after_a_reload(
+    root, reload_status, printed
+):
+    (root / "stubs/rrdns").write_text(f'#!/bin/sh\n[ "$1" = reload ] && exit {reload_status}\n')
+    _, warning = postinst(root)
+    remedy = warning.partition("then run: ")[2]
+    (root / "stubs/systemctl").write_text('#!/bin/sh\necho "$@"\n')
+    done = subprocess.run(
+        ["/bin/sh", "-c", remedy],
+        capture_output=True,
+        text=True,
+        check=False,
+        timeout=60,
+        env={"PATH": f"{root}/stubs"},
+    )
+    assert done.stdout == printed
+
+
 @pytest.mark.parametrize(
     ("state", "has_unit_run", "is_told"),
     [("disabled", True, True), ("disabled", False, False), ("enabled", True, False)],
