@@ -2,8 +2,9 @@
 
 import json
 import re
-from collections.abc import Collection, Iterator
+from collections.abc import Callable, Collection, Iterator
 from contextlib import ExitStack, closing
+from itertools import filterfalse
 from pathlib import Path
 
 import dns.message
@@ -29,7 +30,7 @@ SECONDARIES = {
 NSDS = ("nsd", "nsd-without-database")
 MX = "10 mx1.example.com."
 # Below the two minutes for which NSD waits by default, and far above BIND's timer of 30 seconds.
-DEADLINE_SECONDS = 110
+DEADLINE_SECONDS = 100
 # Records each attempt to connect, before the rules of `Namespace.drop` discard it.
 RECORD_CONNECTIONS = """\
 add table ip record
@@ -119,27 +120,35 @@ class Lab:
             self.secondaries[name].stop()
 
     def wait_until_current(self, names: Collection[str] = SECONDARIES) -> None:
-        for name in names:
+        def is_current(name: str) -> bool:
+            hosts = self._ask(name, "mx1.example.com", "A")
+            return hosts == set(self.addresses) and self._ask(name, "customer.test", "MX") == {MX}
 
-            def is_current(name: str = name) -> bool:
-                hosts = self._ask(name, "mx1.example.com", "A")
-                return hosts == set(self.addresses) and self._ask(name, "customer.test", "MX") == {
-                    MX
-                }
+        self._wait_for_all(names, is_current, "current answers")
 
-            what = f"the current zones on {name}; the logs are in {self.directory}"
-            wait_until(is_current, DEADLINE_SECONDS, what)
-
-    def wait_for_zone_files(self) -> None:
-        """Wait for NSD's timer, because NSD does not write its zones when it stops."""
-        data = self.secondaries["nsd-without-database"].data
-
-        def are_written() -> bool:
-            texts = "".join(path.read_text() for path in data.glob("*.zone"))
+    def wait_for_zone_files(self, *names: str) -> None:
+        def are_written(name: str) -> bool:
+            texts = "".join(path.read_text() for path in self.secondaries[name].data.glob("*.zone"))
             hosts = set(re.findall(r"192\.0\.2\.\d+", texts))
             return hosts == set(self.addresses) and MX in texts
 
-        wait_until(are_written, DEADLINE_SECONDS, f"the current zones in {data}")
+        self._wait_for_all(names, are_written, "current zone files")
+
+    def _wait_for_all(
+        self, names: Collection[str], condition: Callable[[str], bool], what: str
+    ) -> None:
+        """Wait with one deadline for all, so that a slow secondary gives the next no more time."""
+        left = list(names)
+
+        def is_done() -> bool:
+            left[:] = filterfalse(condition, left)
+            return not left
+
+        try:
+            wait_until(is_done, DEADLINE_SECONDS, what)
+        except AssertionError as error:
+            error.add_note(f"{left} in {self.directory}")
+            raise
 
     def _ask(self, secondary: str, name: str, rrtype: str) -> set[str]:
         try:
@@ -177,7 +186,7 @@ def test_a_failover_waits_for_no_connection_to_the_silent_primary(lab: Lab) -> N
 
 
 def test_a_restart_with_one_primary_brings_the_current_zones(lab: Lab) -> None:
-    lab.wait_for_zone_files()
+    lab.wait_for_zone_files("nsd-without-database")
     lab.stop(SECONDARIES.keys() - NSDS)
     lab.fail_over()
     # NSD stops with an outdated zone file; the others miss the failover.
@@ -188,7 +197,9 @@ def test_a_restart_with_one_primary_brings_the_current_zones(lab: Lab) -> None:
 
 
 def test_a_restart_without_a_primary_keeps_the_zones(lab: Lab) -> None:
-    lab.wait_for_zone_files()
+    # NSD writes its files only by a timer. Knot also writes them when it stops, so let it crash.
+    lab.wait_for_zone_files("nsd-without-database", "knot")
+    lab.secondaries["knot"].kill()
     lab.networks["ns2"].drop(PRIMARIES["ns2"])
     try:
         lab.stop()
