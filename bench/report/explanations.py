@@ -37,6 +37,10 @@ EXPLANATIONS: Mapping[str, str] = {
         "rrdns parses the files in C, but reads, hashes and registers each of them in Python. No "
         "single step dominates."
     ),
+    "growth.cpu": (
+        "The override that affects all of 400 hosts takes only about 50 ms, so its ratio varies "
+        "widely between runs of the same build."
+    ),
     "loops.ratio": (
         "The kernel does not divide the clients evenly between two loops. The `echo` rows show "
         "what a second loop gains with no DNS work at all."
