@@ -1,3 +1,3 @@
 """rrdns: an authoritative DNS server for mail-filter clusters."""
 
-__version__ = "0.13.0"
+__version__ = "0.14.0"
